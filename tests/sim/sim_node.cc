@@ -276,7 +276,7 @@ bool SimNode::on_bytes(node::Channel channel, std::string_view bytes) {
 bool SimNode::receive(node::Channel channel, std::string_view bytes) {
   record(EventKind::kMessage, bytes);
   const auto sink = [this](pb::Envelope& message) {
-    if (node_) deliver(message);
+    if (node_ && !(keeps_ && keeps_(message))) deliver(message);
   };
   const node::FrameError error = channel == node::Channel::kDatagram
                                      ? node::FrameReader::read_datagram(bytes, cluster_id_, sink)
@@ -285,6 +285,10 @@ bool SimNode::receive(node::Channel channel, std::string_view bytes) {
     world_.trace.say(world_.queue.now(), index_, std::string("refused: ") + to_string(error));
   }
   return error == node::FrameError::kNone;
+}
+
+void SimNode::hand_over(pb::Envelope message) {
+  input([this, kept = std::move(message)]() mutable { deliver(kept); });
 }
 
 void SimNode::deliver(pb::Envelope& message) {

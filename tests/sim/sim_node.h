@@ -111,6 +111,10 @@ class SimNode : public node::Env, public NetworkEndpoint {
   bool paused() const { return paused_; }
   // A deaf machine takes part in everything, but no epoch that others tell it of gets through.
   void set_deaf(bool deaf) { deaf_ = deaf; }
+  // Sees each message of a peer first. One that it keeps does not arrive until it is handed over.
+  using Sieve = std::function<bool(const pb::Envelope&)>;
+  void set_sieve(Sieve keeps) { keeps_ = std::move(keeps); }
+  void hand_over(pb::Envelope message);
   // Runs `trap` right before this life next stores an epoch; it may end the life only later.
   void set_trap(EventQueue::Action trap) { trap_ = std::move(trap); }
   const std::string& last_warning() const { return last_warning_; }
@@ -195,6 +199,7 @@ class SimNode : public node::Env, public NetworkEndpoint {
   std::map<node::RequestId, node::GetRequest> small_reads_;
 
   bool deaf_ = false;
+  Sieve keeps_;
   EventQueue::Action trap_;
   bool paused_ = false;
   bool timer_missed_ = false;
