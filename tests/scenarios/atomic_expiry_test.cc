@@ -1,4 +1,4 @@
-// Locks end when their time is over, whichever daemon leads them: not before, and then for good.
+// Locks end when their time is over, whichever daemon is asked: not before, and then for good.
 #include <string>
 #include <vector>
 
@@ -9,11 +9,11 @@ namespace {
 
 using std::chrono::seconds;
 
-constexpr int kLocks = 9;  // each member leads some
+constexpr int kLocks = 9;
 
-// n1 is cut off while it renews locks: only its own disk has that. The others find them expired.
-int locks_that_come_back(node::RuleSet rules) {
-  Story story(ClusterOptions{.seed = 1, .rules = rules});
+// n1 is cut off while it renews locks. The others find them expired.
+TEST_CASE("expiry: a renewal that was cut off does not bring back what a read found expired") {
+  Story story;
   story.form();
   for (int k = 0; k < kLocks; ++k)
     REQUIRE(story.call(0, take_lock(k, pb::AtomicStep::ABSENT, 3000)));
@@ -27,14 +27,7 @@ int locks_that_come_back(node::RuleSet rules) {
   story.settle();
   story.isolate(2);  // so that every read hears n1
   story.run_for(seconds(20));
-  int back = 0;
-  for (int k = 0; k < kLocks; ++k) back += story.read(0, "lock" + std::to_string(k)) != "(nothing)";
-  return back;
-}
-
-TEST_CASE("rules: an atomic renewal that few have would bring back what a read found expired") {
-  CHECK(locks_that_come_back({}) == 0);
-  CHECK(locks_that_come_back(node::RuleSet::all_but(node::Rule::kEndByLeader)) > 0);
+  for (int k = 0; k < kLocks; ++k) CHECK(story.read(0, "lock" + std::to_string(k)) == "(nothing)");
 }
 
 // So many of the locks could be taken through this daemon.
@@ -48,7 +41,7 @@ int locks_taken(Story& story, size_t i) {
   return taken;
 }
 
-TEST_CASE("expiry: a leader whose floor alone is ahead ends no lock while another owner is down") {
+TEST_CASE("expiry: an owner whose floor alone is ahead ends no lock while another owner is down") {
   ExpiryStory story;
   story.set_for(0, "old", 600'000);
   story.run_for(seconds(10));
@@ -66,7 +59,7 @@ TEST_CASE("expiry: a leader whose floor alone is ahead ends no lock while anothe
   story.start(0);
   story.run_for(seconds(20));
   CHECK(locks_taken(story, 1) == 0);
-  // Nor does it take a plain key, or the lifetime of a new atomic value, for past.
+  // Nor does it take another key, or the lifetime of a new value, for past.
   story.set_for(1, "plain", 600'000);
   CHECK(std::get<node::PutReply>(*story.del(0, "plain")).existed);
   for (int k = 0; k < kLocks; ++k)

@@ -1,9 +1,9 @@
-// Writes to atomic keys at other levels than a majority.
+// Commands that read a key and change it, at other levels than a majority.
 #include <string>
 
 #include "storage/key_codec.h"
 #include "storage/record.h"
-#include "tests/scenarios/story.h"
+#include "tests/scenarios/step_requests.h"
 
 namespace torc::sim::atomic_level_test {
 namespace {
@@ -27,7 +27,7 @@ size_t disks_with(Story& story, const std::string& value) {
   return count;
 }
 
-// Every member owns "k", which is atomic.
+// Every member owns "k", which is a counter.
 struct LevelStory : Story {
   explicit LevelStory(uint32_t nodes = 3) : Story(nodes, 1, nodes) {
     form();
@@ -35,17 +35,8 @@ struct LevelStory : Story {
     run_for(seconds(1));
   }
 
-  static node::AtomicRequest addition(Level level) {
-    node::AtomicRequest request{.key = "k", .command = {}, .level = level};
-    pb::AtomicStep& step = *request.command.add_steps();
-    step.set_kind(pb::AtomicStep::ADD);
-    step.set_number(1);
-    return request;
-  }
   std::string increment(size_t i, Level level = {}) {
-    const auto reply = call(i, addition(level));
-    const auto* const done = std::get_if<node::AtomicReply>(&*reply);
-    return done != nullptr ? std::to_string(done->outcome.steps(0).number()) : heard(reply);
+    return heard_of(call(i, incr_request("k", level)));
   }
   void slow_down(size_t i) {
     node(i).disk().config().sync_min = node(i).disk().config().sync_max = milliseconds(200);
@@ -61,7 +52,7 @@ TEST_CASE("atomic level: at all, every disk has the result before the answer") {
   }
 }
 
-TEST_CASE("atomic level: a plain write keeps its level when it meets an atomic key") {
+TEST_CASE("atomic level: a SET keeps its level when it meets a counter") {
   for (size_t slow = 0; slow < 3; ++slow) {
     LevelStory story;
     story.slow_down(slow);
@@ -84,22 +75,20 @@ TEST_CASE("atomic level: with an owner down, nothing happens at all, and a numbe
 }
 
 TEST_CASE("atomic level: a command that waits for a silent owner holds up no other") {
-  int times_overtaken = 0;
   for (size_t silent = 0; silent < 3; ++silent) {
     LevelStory story;
     const size_t asked = (silent + 1) % 3;
     story.node(silent).pause();
     std::string answer;
-    story.submit(asked, LevelStory::addition(kAll),
+    story.submit(asked, incr_request("k", kAll),
                  [&](const node::Reply* reply) { answer = heard(*reply); });
     const Instant began = story.now();
-    CHECK(story.increment(asked) == "3");
-    // Unless the silent one leads. There is time to send the command twice.
-    times_overtaken += story.now() - began < milliseconds(400);
+    CHECK(story.increment(asked) == "2");
+    CHECK(story.now() - began < milliseconds(400));
     story.run_for(seconds(6));
-    CHECK(answer == "TIMEOUT");
+    CHECK(answer == "UNAVAILABLE");
+    CHECK(story.read(asked, "k") == "2");
   }
-  CHECK(times_overtaken == 2);
 }
 
 TEST_CASE("atomic level: a distant owner that has forgotten its promise gets the result soon") {
@@ -118,15 +107,12 @@ TEST_CASE("atomic level: a distant owner that has forgotten its promise gets the
   }
 }
 
-TEST_CASE("atomic level: a plain write that one owner refuses for a promise reaches it later") {
+TEST_CASE("atomic level: a SET that one owner refuses for a promise reaches it later") {
   for (size_t refusing = 0; refusing < 3; ++refusing) {
     for (int lead_us = 0; lead_us < 3000; lead_us += 100) {
       Story story(3, 1 + lead_us);
       story.form();
-      // A linear read takes promises, and writes nothing.
-      node::AtomicRequest read{.key = "k", .command = {}};
-      read.command.add_steps();
-      story.submit(refusing, read, [](const node::Reply*) {});
+      story.submit(refusing, vain_request("k"), [](const node::Reply*) {});
       story.run_for(std::chrono::microseconds(lead_us));
       node::Request put = put_request("k", "v");
       std::get<node::PutRequest>(put).level = kAll;
@@ -141,7 +127,7 @@ TEST_CASE("atomic level: the commands of one round wait together") {
   const uint64_t reads = story.node(2).metrics().replica_reads;
   int done = 0;
   for (int k = 0; k < 100; ++k) {
-    story.submit(0, LevelStory::addition(kAll), [&](const node::Reply* reply) {
+    story.submit(0, incr_request("k", kAll), [&](const node::Reply* reply) {
       done += std::holds_alternative<node::AtomicReply>(*reply);
     });
   }
@@ -150,22 +136,20 @@ TEST_CASE("atomic level: the commands of one round wait together") {
   CHECK(story.node(2).metrics().replica_reads - reads < 20);
 }
 
-TEST_CASE("atomic level: a command that changes nothing leaves a plain key plain") {
+TEST_CASE("atomic level: a counter takes a SET at one while two owners are down") {
   LevelStory story;
-  story.isolate(2);
-  CHECK(story.set(0, "plain", "v") == "OK");
-  story.heal_network();
-  node::AtomicRequest request = LevelStory::addition(kAll);  // to what is no number
-  request.key = "plain";
-  CHECK(std::holds_alternative<node::AtomicReply>(*story.call(0, request)));
-  CHECK_FALSE(std::get<node::GetReply>(*story.get(0, "plain")).is_atomic);
+  story.crash(0);
+  story.crash(1);
+  auto put = std::get<node::PutRequest>(put_request("k", "new"));
+  put.level = {Level::kCount, 1};
+  CHECK(heard(story.call(2, put)) == "OK");
 }
 
-TEST_CASE("atomic level: at one, an owner that refuses counts before one that missed the key") {
+TEST_CASE("atomic level: a SET at one replaces a counter that an owner has missed") {
   Story story(3, 1, 3);
   story.form();
   story.crash(2);
-  story.call(0, LevelStory::addition({}));
+  story.call(0, incr_request("k"));
   story.run_for(seconds(1));
   story.network().clog(2, 0, milliseconds(20));
   story.start(2);

@@ -1,10 +1,9 @@
-// Stories of atomic keys.
-#include <map>
+// Stories of commands that read a key and change it.
 #include <string>
 #include <vector>
 
 #include "daemon/resp/transaction.h"
-#include "tests/scenarios/story.h"
+#include "tests/scenarios/step_requests.h"
 
 namespace torc::sim::atomic_test {
 namespace {
@@ -14,30 +13,17 @@ using std::chrono::seconds;
 
 struct AtomicStory : Story {
   explicit AtomicStory(size_t nodes = 3, uint64_t seed = 1) : Story(nodes, seed) { form(); }
-  explicit AtomicStory(node::RuleSet rules, uint64_t seed = 1)
-      : Story(ClusterOptions{.seed = seed, .rules = rules}) {
-    form();
-  }
 
-  static node::AtomicRequest step(const std::string& key, pb::AtomicStep::Kind kind,
-                                  const std::string& value = {}) {
-    node::AtomicRequest request{.key = key, .command = {}};
-    pb::AtomicStep& step = *request.command.add_steps();
-    step.set_kind(kind);
-    step.set_value(value);
-    step.set_number(1);
+  std::string increment(size_t i, const std::string& key) {
+    return heard_of(call(i, incr_request(key)));
+  }
+  // A write that stores "k" again and changes nothing, as when its owners differ.
+  static node::AtomicRequest rewrite() {
+    node::AtomicRequest request{.key = "k", .command = {}};
+    request.command.mutable_unlock()->set_lock("none");
+    request.command.mutable_unlock()->set_is_fence(true);
     return request;
   }
-  static std::string heard_of(const std::optional<node::Reply>& reply) {
-    if (!reply || !std::holds_alternative<node::AtomicReply>(*reply)) return heard(reply);
-    const pb::StepOutcome& outcome = std::get<node::AtomicReply>(*reply).outcome.steps(0);
-    return outcome.error().empty() ? std::to_string(outcome.number()) : outcome.error();
-  }
-  std::string increment(size_t i, const std::string& key) {
-    return heard_of(call(i, step(key, pb::AtomicStep::ADD)));
-  }
-  // What the leader of "k" is asked for when an owner lacks its record.
-  static node::AtomicRequest rewrite() { return {.key = "k", .command = {}}; }
   // Whether another daemon's request counts as a change of "k" for a client that watches it.
   bool ends_watch(node::Request meanwhile) {
     resp::Transaction watching;
@@ -56,7 +42,7 @@ TEST_CASE("atomic: every daemon counts on") {
   }
 }
 
-TEST_CASE("atomic: a plain key becomes atomic, and plain writes still count") {
+TEST_CASE("atomic: SET, DEL and INCR take turns on one key") {
   AtomicStory story;
   CHECK(story.set(0, "n", "41") == "OK");
   CHECK(story.increment(1, "n") == "42");
@@ -72,7 +58,6 @@ TEST_CASE("atomic: a key that is used again after it was deleted has a version f
   AtomicStory story;
   story.increment(0, "k");
   CHECK(heard(story.del(0, "k")) == "OK");
-  // n3 alone remembers that the key was atomic.
   for (const size_t i : {0, 1}) {
     story.crash(i);
     story.start(i);
@@ -92,46 +77,58 @@ TEST_CASE("atomic: a key that is used again after it was deleted has a version f
 TEST_CASE("atomic: a watched key has changed when it was written, be it the same value") {
   AtomicStory story;
   story.increment(0, "k");
-  CHECK_FALSE(story.ends_watch(AtomicStory::step("k", pb::AtomicStep::GET)));
-  CHECK(story.ends_watch(AtomicStory::step("k", pb::AtomicStep::SET, "1")));
-  CHECK(story.ends_watch(AtomicStory::step("k", pb::AtomicStep::APPEND)));
-  CHECK(story.ends_watch(AtomicStory::step("k", pb::AtomicStep::DELETE)));
-  CHECK_FALSE(story.ends_watch(AtomicStory::step("k", pb::AtomicStep::DELETE)));
+  CHECK_FALSE(story.ends_watch(one_step("k", pb::AtomicStep::GET)));
+  CHECK(story.ends_watch(one_step("k", pb::AtomicStep::SET, "1")));
+  CHECK(story.ends_watch(one_step("k", pb::AtomicStep::APPEND)));
+  CHECK(story.ends_watch(one_step("k", pb::AtomicStep::DELETE)));
+  CHECK_FALSE(story.ends_watch(one_step("k", pb::AtomicStep::DELETE)));
 }
 
-TEST_CASE("atomic: a watched key has not changed when its leader writes it again") {
+TEST_CASE("atomic: a watched key has not changed when it is only stored again") {
   AtomicStory story;
   CHECK(story.set(0, "k", "1") == "OK");
   CHECK_FALSE(story.ends_watch(AtomicStory::rewrite()));
-  CHECK(story.ends_watch(AtomicStory::step("k", pb::AtomicStep::ADD)));
+  CHECK(story.ends_watch(incr_request("k")));
   for (int i = 0; i < 2; ++i) CHECK_FALSE(story.ends_watch(AtomicStory::rewrite()));
 }
 
-TEST_CASE("atomic: a watched plain key has changed when it got an expiry") {
+TEST_CASE("atomic: a watched key has changed when it got an expiry") {
   AtomicStory story;
-  const storage::Version version = std::get<node::PutReply>(*story.put(0, "k", "v")).version;
-  node::Request expire = put_request("k", "v", 60'000);
-  std::get<node::PutRequest>(expire).expiry_of = version;
-  CHECK(story.ends_watch(expire));
+  CHECK(story.set(0, "k", "v") == "OK");
+  CHECK(story.ends_watch(pexpire_request("k", 60'000)));
+}
+
+TEST_CASE("atomic: a new expiry after the end of the value is no success") {
+  AtomicStory story;
+  REQUIRE(heard(story.call(0, put_request("k", "v", 500))) == "OK");
+  story.run_for(seconds(1));
+  CHECK(heard_of(story.call(0, pexpire_request("k", 100'000))) == "not done");
+  CHECK(story.read(1, "k") == "(nothing)");
 }
 
 TEST_CASE("atomic: a kept write loses only to what a client wrote after it") {
   AtomicStory story;
   story.increment(0, "k");
-  const auto kept_now = [&](const std::string& value) {
+  bool is_step = false;
+  SUBCASE("as a hand-off sends it") {}
+  SUBCASE("as a restore does") {
+    is_step = true;
+  }
+  const auto kept_now = [&](const std::string& value) -> node::Request {
     story.run_for(seconds(1));
     const auto version = std::get<node::PutReply>(*story.put(0, "clock", "")).version;
-    node::AtomicRequest request = AtomicStory::step("k", pb::AtomicStep::SET, value);
+    node::Request put = put_request("k", value);
+    std::get<node::PutRequest>(put).kept_under = version;
+    if (!is_step) return put;
+    node::AtomicRequest request = one_step("k", pb::AtomicStep::SET, value);
     request.command.set_kept_hlc(version.hlc);
-    request.command.set_kept_node(version.node.value);
     return request;
   };
-  const auto after = [&](const node::AtomicRequest& request) {
+  const auto after = [&](const node::Request& request) {
     REQUIRE(story.call(0, request));
     return story.read(1, "k");
   };
-  const node::AtomicRequest kept[] = {kept_now("10"), kept_now("20"), kept_now("30"),
-                                      kept_now("40")};
+  const node::Request kept[] = {kept_now("10"), kept_now("20"), kept_now("30"), kept_now("40")};
   CHECK(after(AtomicStory::rewrite()) == "1");
   CHECK(after(kept[0]) == "10");
   CHECK(after(kept[2]) == "30");
@@ -145,11 +142,10 @@ TEST_CASE("atomic: an answer that comes late does not hide what a later sending 
   for (int k = 0; k < 10; ++k) {
     const std::string key = "lock" + std::to_string(k);
     CHECK(story.set(1, key, "mine") == "OK");
-    CHECK(story.increment(1, key).starts_with("ERR"));  // it is atomic from now on
     story.network().clog(1, 0, milliseconds(400));
     story.network().clog(2, 0, milliseconds(400));
     // The first sending finds the key; the second one, 250 ms later, does not.
-    node::AtomicRequest take = AtomicStory::step(key, pb::AtomicStep::SET, "yours");
+    node::AtomicRequest take = one_step(key, pb::AtomicStep::SET, "yours");
     take.command.mutable_steps(0)->set_condition(pb::AtomicStep::ABSENT);
     std::optional<node::Reply> answer;
     story.submit(0, take, [&](const node::Reply* reply) { answer = *reply; });
@@ -162,7 +158,7 @@ TEST_CASE("atomic: an answer that comes late does not hide what a later sending 
   }
 }
 
-TEST_CASE("atomic: keys that a daemon with a fast clock leads can be counted") {
+TEST_CASE("atomic: keys that a daemon with a fast clock owns can be counted") {
   AtomicStory story;
   story.node(1).wall().jump(60'000);
   story.run_for(seconds(5));
@@ -173,7 +169,7 @@ TEST_CASE("atomic: a daemon that restarts alone, an hour ahead, gives away no lo
   AtomicStory story;
   const auto take = [&](size_t i, int k) {
     node::AtomicRequest lock =
-        AtomicStory::step("lock" + std::to_string(k), pb::AtomicStep::SET, "n" + std::to_string(i));
+        one_step("lock" + std::to_string(k), pb::AtomicStep::SET, "n" + std::to_string(i));
     lock.command.mutable_steps(0)->set_condition(pb::AtomicStep::ABSENT);
     lock.command.mutable_steps(0)->set_expires_in_ms(600'000);
     return lock;
@@ -195,7 +191,7 @@ TEST_CASE("atomic: a daemon that restarts alone, an hour ahead, gives away no lo
   for (int k = 0; k < kLocks; ++k) CHECK(story.read(1, "lock" + std::to_string(k)) == "n1");
 }
 
-TEST_CASE("atomic: a leader that has died is not waited for") {
+TEST_CASE("atomic: an owner that has died is not waited for") {
   for (size_t victim = 0; victim < 3; ++victim) {
     AtomicStory story;
     const size_t other = (victim + 1) % 3;
@@ -207,7 +203,7 @@ TEST_CASE("atomic: a leader that has died is not waited for") {
   }
 }
 
-TEST_CASE("atomic: counting goes on when the leader dies, and when it is back") {
+TEST_CASE("atomic: counting goes on when an owner dies, and when it is back") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
     AtomicStory story(3, seed);
@@ -224,97 +220,10 @@ TEST_CASE("atomic: counting goes on when the leader dies, and when it is back") 
   }
 }
 
-// n1 leads the keys and is cut off: what it adds stays with it. n2 leads them next; while its write
-// is on the way to n3, n1 is back, and somebody reads there.
-size_t lost_after_read(node::RuleSet rules, uint64_t seed) {
-  AtomicStory story(rules, seed);
-  std::map<std::string, std::string> read;
-  std::map<std::string, std::string> added;
-  const auto ask_all = [&](size_t i, std::map<std::string, std::string>& answers, auto request) {
-    for (int k = 0; k < 20; ++k) {
-      const std::string key = "k" + std::to_string(k);
-      story.submit(i, request(key), [&answers, key](const node::Reply* reply) {
-        answers[key] = reply != nullptr ? AtomicStory::heard_of(*reply) : "(died)";
-      });
-    }
-  };
-  const auto add = [](int64_t number) {
-    return [number](const std::string& key) {
-      node::AtomicRequest request = AtomicStory::step(key, pb::AtomicStep::ADD);
-      request.command.mutable_steps(0)->set_number(number);
-      return request;
-    };
-  };
-  for (int k = 0; k < 20; ++k) CHECK(story.increment(0, "k" + std::to_string(k)) == "1");
-
-  story.isolate(0);
-  std::map<std::string, std::string> unknown;
-  ask_all(0, unknown, add(1));
-  story.run_for(seconds(20));  // until n1 is dead for the others
-  REQUIRE(unknown.size() == 20);
-  story.network().clog(1, 2, milliseconds(900));
-  const uint64_t asked = story.node(2).metrics().replica_reads;
-  ask_all(1, added, add(10));
-  REQUIRE(
-      story.run_until([&] { return story.node(2).metrics().replica_reads > asked; }, seconds(5)));
-  story.run_for(milliseconds(5));
-  story.heal_network();
-  story.network().clog(1, 2, milliseconds(900));
-  story.network().clog(1, 0, milliseconds(900));
-  ask_all(0, read, get_request);
-  REQUIRE(story.run_until([&] { return added.size() == 20 && read.size() == 20; }, seconds(10)));
-  story.heal_network();
-  size_t lost = 0;
-  for (const auto& [key, value] : read) lost += value == "2" && added[key] == "11";
-  return lost;
-}
-
-TEST_CASE("rules: a repair would hide from the leader of an atomic key what was read") {
-  size_t lost = 0;
-  // Few seeds hit the race.
-  for (uint64_t seed = 1; seed <= 8 || (lost == 0 && seed <= 64); ++seed) {
-    CHECK(lost_after_read({}, seed) == 0);
-    lost += lost_after_read(node::RuleSet::all_but(node::Rule::kPromiseRepairs), seed);
-  }
-  CHECK(lost > 0);
-}
-
-// n1 leads a plain key and is cut off: its atomic value reaches nobody else. The others forget what
-// they have promised, and take a plain write.
-size_t lost_plain_writes(node::RuleSet rules) {
-  AtomicStory story(rules);
-  size_t lost = 0;
-  for (int k = 0; k < 9; ++k) {
-    const std::string key = "k" + std::to_string(k);
-    CHECK(story.set(0, key, "1") == "OK");
-    CHECK(story.call(0, AtomicStory::step(key, pb::AtomicStep::GET)));  // now it has their promises
-  }
-  story.isolate(0);
-  int refused = 0;
-  for (int k = 0; k < 9; ++k) {
-    story.submit(0, AtomicStory::step("k" + std::to_string(k), pb::AtomicStep::ADD),
-                 [&](const node::Reply*) { ++refused; });
-  }
-  REQUIRE(story.run_until([&] { return refused == 9; }, seconds(10)));
-  for (const size_t i : {1, 2}) story.crash(i);
-  for (const size_t i : {1, 2}) story.start(i);
-  story.run_for(seconds(20));
-  for (int k = 0; k < 9; ++k) CHECK(story.set(1, "k" + std::to_string(k), "5") == "OK");
-  story.heal_network();
-  story.settle();
-  for (int k = 0; k < 9; ++k) lost += story.read(0, "k" + std::to_string(k)) != "5";
-  return lost;
-}
-
-TEST_CASE("rules: an atomic value that few have would win over plain writes") {
-  CHECK(lost_plain_writes({}) == 0);
-  CHECK(lost_plain_writes(node::RuleSet::all_but(node::Rule::kClaimFirst)) > 0);
-}
-
 TEST_CASE("atomic: a command that would return more than its limit does not happen") {
   AtomicStory story;
   story.set(0, "k", "12345");
-  node::AtomicRequest take = AtomicStory::step("k", pb::AtomicStep::DELETE);
+  node::AtomicRequest take = one_step("k", pb::AtomicStep::DELETE);
   take.command.mutable_steps(0)->set_wants_value(true);
   take.command.set_returned_bytes_max(4);
   for (size_t i = 0; i < 3; ++i) {
@@ -323,7 +232,7 @@ TEST_CASE("atomic: a command that would return more than its limit does not happ
   take.command.set_returned_bytes_max(5);
   CHECK(std::get<node::AtomicReply>(*story.call(0, take)).outcome.steps(0).value() == "12345");
   // What it writes itself counts, too.
-  node::AtomicRequest both = AtomicStory::step("k", pb::AtomicStep::SET, "123456");
+  node::AtomicRequest both = one_step("k", pb::AtomicStep::SET, "123456");
   both.command.MergeFrom(take.command);
   CHECK(std::get<node::LargeReply>(*story.call(0, both)).bytes == 6);
 }
@@ -335,7 +244,7 @@ TEST_CASE("atomic: commands on large values take turns, and those on small ones 
   story.run_for(seconds(1));
   std::vector<std::string> done;
   for (const std::string& key : keys) {
-    story.submit(0, AtomicStory::step(key, pb::AtomicStep::APPEND, "v"),
+    story.submit(0, one_step(key, pb::AtomicStep::APPEND, "v"),
                  [&done, key](const node::Reply* reply) {
                    if (std::holds_alternative<node::AtomicReply>(*reply)) done.push_back(key);
                  });

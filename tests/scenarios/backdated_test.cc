@@ -145,14 +145,13 @@ TEST_CASE(
   CHECK(storage::Hlc::to_ms(version.hlc) < wall_ms(story) + 60'000);
 }
 
-TEST_CASE("backdated: on an atomic key, too, the newer one stays") {
+TEST_CASE("backdated: on a counter, too, the newer one stays") {
   PurgedStory story;
   node::AtomicRequest count{.key = "k", .command = {}};
   count.command.add_steps()->set_kind(pb::AtomicStep::ADD);
   story.run_for(seconds(10));
   story.call(0, count);
   REQUIRE(story.read(2, "k") == "0");
-  CHECK(std::get<node::GetReply>(*story.get(2, "k")).is_atomic);
   story.run_for(seconds(10));
   CHECK(story.set_at("k", "older", wall_ms(story) - 60'000) == "OK");
   CHECK(story.read(2, "k") == "0");

@@ -49,7 +49,7 @@ struct BatchStory : Story {
   }
 };
 
-TEST_CASE("batches: a read asks a majority, this daemon among them, and a write all owners") {
+TEST_CASE("batches: a read asks a majority, this daemon among them, and a write stores at all") {
   BatchStory story;
   std::vector<node::Request> puts, gets;
   std::vector<std::string> values;
@@ -57,30 +57,31 @@ TEST_CASE("batches: a read asks a majority, this daemon among them, and a write 
     puts.push_back(put_request(std::to_string(i), values.emplace_back("v" + std::to_string(i))));
     gets.push_back(get_request(std::to_string(i)));
   }
-  const node::NodeMetrics before = story.node(0).metrics();
   const uint64_t merges = story.total(&node::NodeMetrics::replica_merges);
-  const uint64_t reads = story.total(&node::NodeMetrics::replica_reads);
   CHECK(story.together(puts) == std::vector<std::string>(300, "OK"));
   story.run_for(milliseconds(100));
   CHECK(story.total(&node::NodeMetrics::replica_merges) == merges + 900);
+  const node::NodeMetrics before = story.node(0).metrics();
+  const uint64_t reads = story.total(&node::NodeMetrics::replica_reads);
+  const uint64_t sent = story.network().figures().sent;
   CHECK(story.together(gets) == values);
-  CHECK(story.node(0).metrics().batched == before.batched + 600);
+  CHECK(story.network().figures().sent < sent + 30);
   CHECK(story.node(0).metrics().replica_reads == before.replica_reads + 300);
   // The first read knows no round trip yet, and may ask the third.
   for (int i = 0; i < 20; ++i) story.together(gets);
   CHECK(story.total(&node::NodeMetrics::replica_reads) < reads + 21 * 300 * 5 / 2);
 }
 
-TEST_CASE("batches: reads of one key share an entry, and its writes collapse into the last") {
+TEST_CASE("batches: the writes that wait for one key store one record") {
   BatchStory story;
+  std::vector<node::Request> puts;
+  for (int i = 1; i <= 50; ++i) puts.push_back(put_request("k", std::to_string(i)));
   const uint64_t merges = story.total(&node::NodeMetrics::replica_merges);
-  CHECK(story.together({put_request("k", "1"), put_request("k", "2"), put_request("k", "3")}) ==
-        std::vector<std::string>(3, "OK"));
+  CHECK(story.together(puts) == std::vector<std::string>(50, "OK"));
   story.run_for(milliseconds(100));
-  CHECK(story.total(&node::NodeMetrics::replica_merges) == merges + 3);
-  const uint64_t reads = story.node(0).metrics().replica_reads;
-  CHECK(story.together({50, get_request("k")}) == std::vector<std::string>(50, "3"));
-  CHECK(story.node(0).metrics().replica_reads == reads + 1);
+  // The first may have gone ahead.
+  CHECK(story.total(&node::NodeMetrics::replica_merges) <= merges + 2 * 3);
+  CHECK(story.together({50, get_request("k")}) == std::vector<std::string>(50, "50"));
 }
 
 TEST_CASE("batches: a read does not share the answer of one that was sent before it began") {
@@ -96,15 +97,16 @@ TEST_CASE("batches: a silent owner costs a read some milliseconds, and is then a
   for (const size_t silent : {1, 2}) {
     BatchStory story;
     for (int i = 0; i < 20; ++i) story.read(0, "k");
+    const uint64_t reads = story.node(silent).metrics().replica_reads;
     story.node(silent).pause();
     for (int i = 0; i < 20; ++i) CHECK(story.time_of(0, get_request("k")) < milliseconds(30));
-    const uint64_t reads = story.node(0).metrics().batched;
-    story.read(0, "k");
-    CHECK(story.node(0).metrics().batched == reads + 1);
+    story.node(silent).resume();
+    story.run_for(milliseconds(10));
+    CHECK(story.node(silent).metrics().replica_reads < reads + 5);
   }
 }
 
-TEST_CASE("batches: owners that disagree hand their key to an operation, and the others stay") {
+TEST_CASE("batches: a key whose owners differ is stored again, and the others are only read") {
   BatchStory story;
   story.isolate(0);
   REQUIRE(story.set(1, "missed", "v") == "OK");
@@ -116,11 +118,10 @@ TEST_CASE("batches: owners that disagree hand their key to an operation, and the
   const node::NodeMetrics before = story.node(0).metrics();
   CHECK(story.together({get_request("missed"), get_request("k")}) ==
         std::vector<std::string>(2, "v"));
-  CHECK(story.node(0).metrics().batched == before.batched + 1);
   CHECK(story.node(0).metrics().read_repairs == before.read_repairs + 1);
 }
 
-TEST_CASE("stalls: a member that is stopped for 300 ms of each 400 is named, and leads no key") {
+TEST_CASE("stalls: a member that is stopped for 300 ms of each 400 is named, and not waited for") {
   BatchStory story;
   node::AtomicRequest add{.key = story.key_of("n3"), .command = {}};
   add.command.add_steps()->set_kind(pb::AtomicStep::ADD);
@@ -139,7 +140,7 @@ TEST_CASE("stalls: a member that is stopped for 300 ms of each 400 is named, and
     return longest;
   };
   stall_for(60);
-  CHECK(longest_of(5) > milliseconds(200));
+  CHECK(longest_of(5) < milliseconds(80));
   story.run_for(seconds(5));
   CHECK(longest_of(100) < milliseconds(80));
   CHECK(story.status_has(0, "member_stalling"));

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "tests/scenarios/causal_story.h"
+#include "tests/scenarios/step_requests.h"
 
 namespace torc::sim::causal_atomic_test {
 namespace {
@@ -12,7 +13,7 @@ namespace {
 using std::chrono::microseconds;
 using std::chrono::seconds;
 
-TEST_CASE("causal: a linear read that meets a deletion under way does not make the key atomic") {
+TEST_CASE("causal: a command that changes nothing and meets a deletion leaves the key causal") {
   CausalStory story;
   story.run_for(seconds(10));
   for (int k = 0; k < 60; ++k) {
@@ -24,16 +25,14 @@ TEST_CASE("causal: a linear read that meets a deletion under way does not make t
     for (const size_t i : {1, 2}) story.network().clog(0, i, microseconds(20'000));
     story.submit(0, CausalStory::putv(key, std::nullopt, context), [](const node::Reply*) {});
     story.run_for(microseconds(1000 * k));
-    node::AtomicRequest read{.key = key, .command = {}};
-    read.command.add_steps()->set_kind(pb::AtomicStep::GET);
-    REQUIRE(story.call(k % 3, read));
+    REQUIRE(story.call(k % 3, vain_request(key)));
     story.heal_network();
     story.run_for(seconds(1));
     CHECK(story.setv(0, key, "b") == "OK");
   }
 }
 
-TEST_CASE("causal: nor does one whose owners differ while a third has just crashed") {
+TEST_CASE("causal: so does one whose owners differ while a third has just crashed") {
   CausalStory story;
   const std::string key = story.key_of("n2");
   REQUIRE(story.setv(0, key, "a") == "OK");
@@ -42,20 +41,14 @@ TEST_CASE("causal: nor does one whose owners differ while a third has just crash
   REQUIRE(story.delv(0, key, story.getv(0, key).context) == "OK");
   story.crash(0);
   story.heal_network();
-  node::AtomicRequest read{.key = key, .command = {}};
-  read.command.add_steps()->set_kind(pb::AtomicStep::GET);
-  CHECK(std::holds_alternative<node::AtomicReply>(*story.call(1, read)));
+  CHECK(std::holds_alternative<node::AtomicReply>(*story.call(1, vain_request(key))));
   CHECK(story.setv(1, key, "b") == "OK");
 }
 
 TEST_CASE("causal: a key whose values are deleted takes atomic commands") {
   CausalStory story;
-  node::AtomicRequest count{.key = "k", .command = {}};
-  pb::AtomicStep& step = *count.command.add_steps();
-  step.set_kind(pb::AtomicStep::ADD);
-  step.set_number(1);
+  const node::AtomicRequest count = incr_request("k");
   CHECK(story.setv(0, "k", "v") == "OK");
-  story.call(0, count);  // after a start it may take long until a leader has its promises
   CHECK(is_wrong_type(story.call(0, count)));
   CHECK(story.delv(0, "k", story.getv(0, "k").context) == "OK");
   CHECK(story.set(0, "k", "1") == "OK");
@@ -87,20 +80,16 @@ TEST_CASE("causal: an atomic command that was refused does not keep a key from b
 TEST_CASE("causal: after an atomic command that was refused, a plain write is refused, too") {
   CausalStory story;
   story.run_for(seconds(10));
-  node::AtomicRequest request{.key = "k", .command = {}};
-  pb::AtomicStep& step = *request.command.add_steps();
-  step.set_kind(pb::AtomicStep::GET);
-  REQUIRE(std::holds_alternative<node::AtomicReply>(*story.call(0, request)));
+  REQUIRE(heard_of(story.call(0, vain_request("k"))) == "not done");
   story.run_for(microseconds(50'000));
   REQUIRE(story.setv(0, "k", "v") == "OK");
   story.run_for(microseconds(50'000));
-  step.set_kind(pb::AtomicStep::ADD);  // its leader still takes the key for absent
-  REQUIRE(is_wrong_type(story.call(0, request)));
+  REQUIRE(is_wrong_type(story.call(0, incr_request("k"))));
   story.run_for(microseconds(50'000));
   for (size_t i = 0; i < 3; ++i) CHECK(is_wrong_type(story.put(i, "k", "plain")));
 }
 
-TEST_CASE("causal: an atomic key takes causal values once its deletion is purged") {
+TEST_CASE("causal: a counter takes causal values once it is deleted") {
   CausalStory story;
   story.run_for(seconds(10));
   node::AtomicRequest count{.key = "k", .command = {}};
@@ -109,7 +98,10 @@ TEST_CASE("causal: an atomic key takes causal values once its deletion is purged
   story.run_for(seconds(120));
   CHECK(is_wrong_type(story.call(0, CausalStory::putv("k", "v", ""))));
   REQUIRE(heard(story.del(0, "k")) == "OK");
-  story.run_for(seconds(120));
+  SUBCASE("at once") {}
+  SUBCASE("and purged") {
+    story.run_for(seconds(120));
+  }
   CHECK(story.setv(0, "k", "v") == "OK");
   CHECK(story.getv(1, "k").values == Values{"v"});
   CHECK(is_wrong_type(story.call(0, count)));

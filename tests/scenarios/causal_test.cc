@@ -102,38 +102,8 @@ TEST_CASE(
   CHECK(story.read(0, "k") == "plain again");
 }
 
-TEST_CASE("causal: a value that one owner has beside a plain one can be read and deleted") {
-  CausalStory story;
-  std::vector<std::string> keys;
-  for (int i = 0; i < 100; ++i) {
-    keys.push_back("k" + std::to_string(i));
-    story.submit(0, CausalStory::putv(keys.back(), "causal", ""), [](const node::Reply*) {});
-  }
-  // Until n1 stores the first one, which is then on its way to the others.
-  for (int i = 0; i < 100'000 && story.node(0).metrics().replica_merges == 0; ++i) {
-    story.run_for(microseconds(10));
-  }
-  story.isolate(0);
-  story.run_for(seconds(6));
-  std::erase_if(keys, [&](const std::string& key) {
-    const auto reply = story.call(0, node::GetRequest{key, {node::Level::kOne}});
-    return !is_wrong_type(reply) || story.set(1, key, "plain") != "OK";
-  });
-  REQUIRE_FALSE(keys.empty());
-  story.heal_network();
-  story.settle();
-  story.crash(2);
-  for (const std::string& key : keys) {
-    CHECK(story.set(1, key, "more") == "TIMEOUT");  // not all owners refuse it
-    const node::CausalReply found = story.getv(1, key);
-    CHECK(found.values == Values{"causal"});
-    CHECK(story.delv(1, key, found.context) == "OK");
-    CHECK(story.read(1, key) == "(nothing)");
-    CHECK(story.set(1, key, "more") == "OK");
-  }
-}
-
-TEST_CASE("causal: a plain write that an owner has stored is not called refused") {
+TEST_CASE(
+    "causal: a plain write that meets a deletion under way is stored or refused, as it is told") {
   CausalStory story;
   CHECK(story.setv(0, "k", "v") == "OK");
   story.run_for(seconds(1));
@@ -145,9 +115,11 @@ TEST_CASE("causal: a plain write that an owner has stored is not called refused"
   REQUIRE(
       story.run_until([&] { return story.node(2).metrics().replica_merges > merges; }, seconds(2)));
   story.run_for(microseconds(10'000));
-  CHECK(story.set(0, "k", "plain") == "TIMEOUT");
+  const auto reply = story.put(0, "k", "plain");
+  REQUIRE((heard(reply) == "OK" || is_wrong_type(reply)));
   story.run_for(seconds(10));
-  CHECK(heard(story.call(0, node::GetRequest{"k", {node::Level::kAll}})) == "plain");
+  CHECK(heard(story.call(0, node::GetRequest{"k", {node::Level::kAll}})) ==
+        (is_wrong_type(reply) ? "(nothing)" : "plain"));
 }
 
 TEST_CASE("causal: a deletion that finds nothing leaves a plain value that is written meanwhile") {
@@ -173,34 +145,13 @@ TEST_CASE("causal: a deletion that finds nothing leaves a plain value that is wr
   CHECK(story.read(1, "k") == "plain");
 }
 
-TEST_CASE("causal: a deletion that finds another one at a single owner makes that durable") {
-  CausalStory story;
-  story.run_for(seconds(10));
-  CHECK(story.setv(0, "k", "v") == "OK");
-  const std::string context = story.getv(0, "k").context;
-  story.run_for(seconds(1));
-  const uint64_t merges = story.node(0).metrics().replica_merges;
-  for (const size_t i : {1, 2}) story.network().clog(i, 0, microseconds(50'000));
-  story.submit(0, CausalStory::putv("k", std::nullopt, context), [](const node::Reply*) {});
-  story.run_for(microseconds(20'000));
-  story.network().config().stream_loss = 1'000'000;
-  story.run_for(microseconds(80'000));
-  REQUIRE(story.node(0).metrics().replica_merges == merges + 1);
-  story.network().config().stream_loss = 0;
-  story.heal_network();
-  const auto second = story.call(0, CausalStory::putv("k", std::nullopt, context));
-  CHECK_FALSE(std::get<node::PutReply>(*second).existed);
-  story.crash(0);
-  CHECK(story.getv(1, "k").values.empty());
-}
-
 TEST_CASE("causal: after a restart of all daemons a plain write still does not overwrite the key") {
   CausalStory story;
   CHECK(story.setv(0, "k", "v") == "OK");
   for (size_t i = 0; i < story.size(); ++i) story.crash(i);
   story.start_all();
   story.settle();
-  CHECK(story.set(0, "k", "w") != "OK");  // a timeout, if one owner had not stored the value yet
+  CHECK(is_wrong_type(story.put(0, "k", "w")));
   CHECK(story.getv(0, "k").values == Values{"v"});
   story.run_for(seconds(10));
   CHECK(is_wrong_type(story.put(0, "k", "w")));
@@ -246,7 +197,7 @@ TEST_CASE("causal: a restore may go beyond the limits, but only so far") {
   CHECK(story.getv(1, "many").values.size() == 400);
   CHECK(restore("many", 1, 10).starts_with("ERR the key already has 400 values"));
   CHECK(restore("larger", 5, 1 << 20).contains("at most 4194304 bytes together"));
-  // The most that is allowed, through all daemons at once.
+  // The most that is allowed, through all daemons at once: one of them has room.
   size_t answers = 0;
   for (size_t i = 0; i < 3; ++i) {
     story.submit(i,
@@ -255,7 +206,7 @@ TEST_CASE("causal: a restore may go beyond the limits, but only so far") {
                  [&](const node::Reply*) { ++answers; });
   }
   REQUIRE(story.run_until([&] { return answers == 3; }, std::chrono::seconds(10)));
-  CHECK(story.getv(1, "large").values.size() == 3 * node::kOversizeFactor);
+  CHECK(story.getv(1, "large").values.size() == node::kOversizeFactor);
   CHECK(story.setv(1, "large", "all", story.getv(1, "large").context) == "OK");
 }
 

@@ -1,5 +1,6 @@
 // What DEL answers when the deletion has to be sent again.
 #include "tests/scenarios/move_story.h"
+#include "tests/scenarios/step_requests.h"
 
 namespace torc::sim::deletion_count_test {
 namespace {
@@ -44,7 +45,7 @@ TEST_CASE("deletion count: it is right while the owners change") {
   CHECK(counted == 400);
 }
 
-TEST_CASE("deletion count: it is right while a linear read makes the key atomic") {
+TEST_CASE("deletion count: it is right while another command takes promises") {
   enum class Missed { kNothing, kValue, kDeletion };  // by n1
   for (const Missed missed : {Missed::kNothing, Missed::kValue, Missed::kDeletion}) {
     for (int k = 0; k < 63; ++k) {
@@ -66,33 +67,26 @@ TEST_CASE("deletion count: it is right while a linear read makes the key atomic"
       story.submit(0, delete_request(key), [&](const node::Reply* reply) { deleted = *reply; });
       story.run_for(milliseconds(k % 7));
       story.heal_network();
-      story.node(k % 2 == 0 ? 2 : 1).disk().config().slowdown = 100;  // so the leader hears n1
+      story.node(k % 2 == 0 ? 2 : 1).disk().config().slowdown = 100;  // so that n2 hears n1
       for (const size_t i : {1, 2}) story.network().clog(0, i, milliseconds(k % 9 * 3));
-      node::AtomicRequest read{.key = key, .command = {}};
-      read.command.add_steps()->set_kind(pb::AtomicStep::GET);
-      REQUIRE(story.call(1, read));
+      REQUIRE(story.call(1, vain_request(key)));
       REQUIRE(story.run_until([&] { return deleted.has_value(); }, seconds(10)));
       CHECK(std::get<node::PutReply>(*deleted).existed == (missed != Missed::kDeletion));
     }
   }
 }
 
-TEST_CASE("deletion count: it goes by the newest expiry, which the key's leader has missed") {
+TEST_CASE("deletion count: it goes by the newest expiry, which an owner has missed") {
   for (int k = 0; k < 63; ++k) {
     CAPTURE(k);
     Story story;
     story.form();
     story.run_for(seconds(5));
     const std::string key = story.key_of("n2");
-    node::PutRequest put;
-    put.key = key;
-    put.value = "v";
-    put.expires_in_ms = 100'000;
-    put.expiry_of = std::get<node::PutReply>(*story.call(0, put)).version;
+    REQUIRE(heard(story.call(0, put_request(key, "v", 100'000))) == "OK");
     story.run_for(milliseconds(20));
     story.network().clog(2, 1, milliseconds(500));
-    put.expires_in_ms = 1;
-    REQUIRE(heard(story.call(2, put)) == "OK");
+    REQUIRE(heard_of(story.call(2, pexpire_request(key, 1))) == "done");
     story.run_for(milliseconds(100));
     REQUIRE(story.read(2, key) == "(nothing)");
 
@@ -101,9 +95,7 @@ TEST_CASE("deletion count: it goes by the newest expiry, which the key's leader 
     std::optional<node::Reply> deleted;
     story.submit(0, delete_request(key), [&](const node::Reply* reply) { deleted = *reply; });
     story.run_for(milliseconds(k % 7));
-    node::AtomicRequest read{.key = key, .command = {}};
-    read.command.add_steps()->set_kind(pb::AtomicStep::GET);
-    REQUIRE(story.call(1, read));
+    REQUIRE(story.call(1, vain_request(key)));
     REQUIRE(story.run_until([&] { return deleted.has_value(); }, seconds(10)));
     CHECK_FALSE(std::get<node::PutReply>(*deleted).existed);
   }

@@ -15,19 +15,26 @@ Version at(uint64_t time, NodeId node = kA) {
   return {time, node};
 }
 
+// Of records that were last changed by the write of their version.
+struct Reads : History {
+  void found(OperationId id, Version version, std::string_view value) {
+    read(id, version, version.hlc, value);
+  }
+  void absent(OperationId id, Version version) { read(id, version, version.hlc, std::nullopt); }
+};
+
 TEST_CASE("history: a read that returns the newest acknowledged write is right") {
-  History history;
+  Reads history;
   const auto put = history.begin_put("k", "v1");
   history.acknowledge(put, at(10));
   const auto get = history.begin_get("k");
   history.found(get, at(10), "v1");
   CHECK(history.ok());
-  CHECK(history.newest("k") == at(10));
   CHECK(history.keys() == std::vector<std::string>{"k"});
 }
 
 TEST_CASE("history: a read that misses a write acknowledged before it began is wrong") {
-  History history;
+  Reads history;
   history.acknowledge(history.begin_put("k", "v1"), at(10));
   history.acknowledge(history.begin_put("k", "v2"), at(20));
   const auto get = history.begin_get("k");
@@ -45,7 +52,7 @@ TEST_CASE("history: a read that misses a write acknowledged before it began is w
 }
 
 TEST_CASE("history: a read that overlaps a write may miss it") {
-  History history;
+  Reads history;
   history.acknowledge(history.begin_put("k", "v1"), at(10));
   const auto put = history.begin_put("k", "v2");
   const auto get = history.begin_get("k");
@@ -56,7 +63,7 @@ TEST_CASE("history: a read that overlaps a write may miss it") {
 
 TEST_CASE(
     "history: a read may find a write of unknown outcome, but then nobody may lose it again") {
-  History history;
+  Reads history;
   history.begin_put("k", "v1");
   history.found(history.begin_get("k"), at(10), "v1");
   CHECK(history.ok());
@@ -65,7 +72,7 @@ TEST_CASE(
 }
 
 TEST_CASE("history: of two reads that overlap, either may see the older version") {
-  History history;
+  Reads history;
   history.acknowledge(history.begin_put("k", "v1"), at(10));
   history.begin_put("k", "v2");
   const auto early = history.begin_get("k");
@@ -77,31 +84,32 @@ TEST_CASE("history: of two reads that overlap, either may see the older version"
 
 TEST_CASE(
     "history: a write acknowledged after another must be newer than it, whatever the clocks say") {
-  History history;
+  Reads history;
   history.acknowledge(history.begin_put("k", "v1"), at(20));
   history.acknowledge(history.begin_put("k", "v2"), at(10, kB));
   CHECK_FALSE(history.ok());
 }
 
 TEST_CASE("history: a write cannot be acknowledged under a version that was there before it") {
-  History history;
+  Reads history;
   history.acknowledge(history.begin_put("k", "v1"), at(20));
   history.acknowledge(history.begin_put("k", "v2"), at(20));
   CHECK_FALSE(history.ok());
 }
 
 TEST_CASE("history: writes that overlap may be acknowledged in any order of versions") {
-  History history;
+  Reads history;
   const auto first = history.begin_put("k", "v1");
   const auto second = history.begin_put("k", "v2");
   history.acknowledge(first, at(20));
   history.acknowledge(second, at(10, kB));
   CHECK(history.ok());
-  CHECK(history.newest("k") == at(20));
+  history.found(history.begin_get("k"), at(10, kB), "v2");
+  CHECK_FALSE(history.ok());
 }
 
 TEST_CASE("history: a deletion is a version like any other") {
-  History history;
+  Reads history;
   history.acknowledge(history.begin_put("k", "v1"), at(10));
   history.acknowledge(history.begin_delete("k"), at(20));
   SUBCASE("the tombstone is seen") {
@@ -115,7 +123,7 @@ TEST_CASE("history: a deletion is a version like any other") {
 }
 
 TEST_CASE("history: a value must have been put, and under this key") {
-  History history;
+  Reads history;
   history.acknowledge(history.begin_put("k", "v1"), at(10));
   SUBCASE("a value from nowhere") {
     history.found(history.begin_get("k"), at(11), "v9");
@@ -127,7 +135,7 @@ TEST_CASE("history: a value must have been put, and under this key") {
 }
 
 TEST_CASE("history: one version is one value for ever") {
-  History history;
+  Reads history;
   history.begin_put("k", "v1");
   history.begin_put("k", "v2");
   history.found(history.begin_get("k"), at(10), "v1");
@@ -141,7 +149,7 @@ TEST_CASE("history: one version is one value for ever") {
 }
 
 TEST_CASE("history: a retried write may be seen under its old version, then under its new one") {
-  History history;
+  Reads history;
   const auto put = history.begin_put("k", "v1");
   history.found(history.begin_get("k"), at(10), "v1");
   history.acknowledge(put, at(30));
@@ -150,7 +158,7 @@ TEST_CASE("history: a retried write may be seen under its old version, then unde
 }
 
 TEST_CASE("history: what was refused in words never shows") {
-  History history;
+  Reads history;
   const auto put = history.begin_put("k", "v1");
   SUBCASE("refused, then read") {
     history.refuse(put);
@@ -166,7 +174,7 @@ TEST_CASE("history: what was refused in words never shows") {
 }
 
 TEST_CASE("history: keys do not mix") {
-  History history;
+  Reads history;
   history.acknowledge(history.begin_put("a", "v1"), at(20));
   history.acknowledge(history.begin_put("b", "v2"), at(10));
   history.found(history.begin_get("b"), at(10), "v2");
@@ -175,7 +183,7 @@ TEST_CASE("history: keys do not mix") {
 }
 
 TEST_CASE("history: only the first violation is told") {
-  History history;
+  Reads history;
   history.found(history.begin_get("k"), at(1), "nobody put this");
   const std::string first = history.violation();
   history.found(history.begin_get("k"), at(2), "nor this");
@@ -183,20 +191,19 @@ TEST_CASE("history: only the first violation is told") {
 }
 
 TEST_CASE("history: what was read as expired is not read alive again, only something newer") {
-  History history;
-  const auto put = history.begin_put("k", "v", true);
-  history.acknowledge(put, at(1));
+  Reads history;
+  history.acknowledge(history.begin_put("k", "v", true), at(1));
   const auto overlapping = history.begin_get("k");
-  history.expired(history.begin_get("k"), at(1), "v", at(1));
-  history.found(overlapping, at(1), "v", at(1));  // it began before
+  history.absent(history.begin_get("k"), at(1));
+  history.found(overlapping, at(1), "v");  // it began before
   CHECK(history.ok());
   SUBCASE("the same value") {
-    history.found(history.begin_get("k"), at(1), "v", at(1));
+    history.found(history.begin_get("k"), at(1), "v");
     CHECK_FALSE(history.ok());
   }
-  SUBCASE("the same value with a newer expiry") {
-    history.found(history.begin_get("k"), at(1), "v", at(2));
-    CHECK(history.ok());
+  SUBCASE("the same value, stored again") {
+    history.read(history.begin_get("k"), at(2), 1, "v");
+    CHECK_FALSE(history.ok());
   }
   SUBCASE("a newer value") {
     history.acknowledge(history.begin_put("k", "w"), at(2));
@@ -205,42 +212,35 @@ TEST_CASE("history: what was read as expired is not read alive again, only somet
   }
 }
 
-TEST_CASE("history: only what was put to expire may be found expired") {
-  History history;
+TEST_CASE("history: a value that was put to stay ends only once an EXPIRE has begun") {
+  Reads history;
   history.acknowledge(history.begin_put("k", "v"), at(1));
-  SUBCASE("by its put") {
-    history.expired(history.begin_get("k"), at(1), "v", at(1));
+  bool may_end = false;
+  SUBCASE("none has") {}
+  SUBCASE("it was refused") {
+    history.refuse(history.begin_expire("k"));
   }
-  SUBCASE("by an EXPIRE that nobody asked for") {
-    history.expired(history.begin_get("k"), at(1), "v", at(2));
+  SUBCASE("it has") {
+    history.begin_expire("k");
+    may_end = true;
   }
-  CHECK_FALSE(history.ok());
+  history.absent(history.begin_get("k"), at(2));
+  CHECK(history.ok() == may_end);
 }
 
-TEST_CASE("history: an acknowledged expiry is read from then on, unless the value is newer") {
-  History history;
-  history.acknowledge(history.begin_put("k", "v"), at(1));
-  const auto expire = history.begin_expire("k");
-  history.note_expiry(expire, at(1));
-  history.acknowledge_expiry(expire, at(2));
-  SUBCASE("read without it") {
-    history.found(history.begin_get("k"), at(1), "v");
-    CHECK_FALSE(history.ok());
-  }
-  SUBCASE("expired by it") {
-    history.expired(history.begin_get("k"), at(1), "v", at(2));
-    CHECK(history.ok());
-  }
-  SUBCASE("a newer value") {
-    history.acknowledge(history.begin_put("k", "w"), at(3));
-    history.found(history.begin_get("k"), at(3), "w");
-    CHECK(history.ok());
+TEST_CASE("history: a value may be stored again under a new version, unless it was overwritten") {
+  for (const bool is_overwritten : {true, false}) {
+    Reads history;
+    history.acknowledge(history.begin_put("k", "v"), at(1));
+    if (is_overwritten) history.acknowledge(history.begin_put("k", "w"), at(2));
+    history.read(history.begin_get("k"), at(3), 1, "v");
+    CHECK(history.ok() != is_overwritten);
   }
 }
 
 TEST_CASE("history: a long read finds nothing if a value between two that stay has expired") {
   for (const bool expires : {true, false}) {
-    History history;
+    Reads history;
     history.acknowledge(history.begin_put("k", "v"), at(1));
     const auto get = history.begin_get("k");
     history.acknowledge(history.begin_put("k", "w", expires), at(2));

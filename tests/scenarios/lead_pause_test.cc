@@ -95,7 +95,7 @@ TEST_CASE(
   std::vector<node::Request> requests;
   for (int k = 0; k < 60; ++k) {
     lock.key = std::to_string(k);
-    if (k % 3 == 0) REQUIRE(story.call(2, lock));  // the key is atomic, and has its leader
+    if (k % 3 == 0) REQUIRE(story.call(2, lock));  // the key exists
     requests.push_back(k % 3 == 2 ? node::Request(put_request(lock.key, "v", 100'000)) : lock);
   }
   story.isolate(2);

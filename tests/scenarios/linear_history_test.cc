@@ -1,4 +1,4 @@
-// The checker of atomic keys on histories written by hand, and on random ones of a key that
+// The checker of linearizability on histories written by hand, and on random ones of a key that
 // behaves.
 #include "tests/sim/linear_history.h"
 
@@ -41,11 +41,11 @@ struct Story {
   LinearHistory history;
   Instant now{};
 
-  LinearHistory::Id begin(const Step& step, bool repeats = false) {
+  LinearHistory::Id begin(const Step& step) {
     pb::AtomicCommand command;
     *command.add_steps() = step;
     steps.push_back(command);
-    return history.begin(now += Duration(1000), command, repeats);
+    return history.begin(now += Duration(1000), command);
   }
   void end(LinearHistory::Id id, node::AtomicState before) {
     const pb::AtomicOutcome outcome = node::apply(steps[id], before, 0);
@@ -160,22 +160,13 @@ TEST_CASE("linear history: a lock has one holder") {
   }
 }
 
-TEST_CASE("linear history: a plain write of a key that becomes atomic may show more than once") {
-  for (const bool repeats : {true, false}) {
-    Story story;
-    const auto set = story.begin(step(Step::SET, "5"), repeats);
-    story.run(add(1), {"5"});
-    story.run(step(Step::GET), {"5"});
-    story.history.end(set, story.now, nullptr);
-    SUBCASE("while it runs") {
-      CHECK(story.is_linear() == repeats);
-    }
-    SUBCASE("not after its answer") {
-      story.run(add(1), {"5"});
-      story.run(step(Step::GET), {"5"});
-      CHECK_FALSE(story.is_linear());
-    }
-  }
+TEST_CASE("linear history: a SET takes effect only once, also while it runs") {
+  Story story;
+  const auto set = story.begin(step(Step::SET, "5"));
+  story.run(add(1), {"5"});
+  story.run(step(Step::GET), {"5"});
+  story.history.end(set, story.now, nullptr);
+  CHECK_FALSE(story.is_linear());
 }
 
 TEST_CASE("linear history: a key is there until it expires") {

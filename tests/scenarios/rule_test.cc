@@ -2,9 +2,11 @@
 // and does not with it.
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <string>
 
 #include "tests/scenarios/move_story.h"
+#include "tests/sim/entries.h"
 
 namespace torc::sim::rule_test {
 namespace {
@@ -44,6 +46,15 @@ struct RuleStory : MoveStory {
     hand_over();
     REQUIRE(run_until([this] { return node(kNew).metrics().copied_bytes > 0; }, seconds(10)));
   }
+  // The new owner promises keys to the client, and gets none of its stores.
+  void lose_stores() {
+    node(kNew).set_sieve([this](const pb::Envelope& message) {
+      return message.sender() == node(kClient).peer().to_bytes() &&
+             std::ranges::any_of(entries_of(message), [](const Entry& entry) {
+               return carries_record(entry.head.verb);
+             });
+    });
+  }
   // Through node i; a key whose write has no known outcome counts no more.
   void write_all(size_t i) {
     for (const auto& [key, answer] :
@@ -59,6 +70,7 @@ struct RuleStory : MoveStory {
   size_t lost() {
     for (size_t i = 0; i < size(); ++i) {
       node(i).set_deaf(false);
+      node(i).set_sieve({});
       start(i);
     }
     heal_network();
@@ -119,7 +131,7 @@ TEST_CASE("rules: what was read would be gone if only the old owner had it") {
   check_needed(Rule::kJointReads, [](RuleSet rules) {
     RuleStory story(rules, {.rate = 300});
     story.hand_over_and_see_it_begin();
-    story.network().cut(kClient, kNew);
+    story.lose_stores();
     for (const auto& [key, value] : story.written) {
       story.submit(kClient, put_request(key, "late"), [](const node::Reply*) {});
     }
@@ -134,19 +146,15 @@ TEST_CASE("rules: what was read would be gone if only the old owner had it") {
   });
 }
 
-// What the new owner says before it has the data arrives when the data is its own.
-TEST_CASE("rules: an early reply of the new owner would count as its word") {
+// Only the old owner has acknowledged the stores when the data has moved.
+TEST_CASE("rules: a reply of the old owner would count as the new one's") {
   check_needed(Rule::kFreshTally, [](RuleSet rules) {
-    size_t missing = 0;
-    for (uint64_t seed = 1; seed <= 3; ++seed) {
-      RuleStory story(rules, {.seed = seed, .rate = 3000});
-      story.hand_over_and_see_it_begin();
-      story.network().clog(kNew, kClient, seconds(3));
-      for (const auto& [key, answer] : story.ask_all(kClient, get_request)) {
-        missing += answer == "(nothing)";
-      }
-    }
-    return missing;
+    RuleStory story(rules, {.rate = 3000});
+    story.hand_over_and_see_it_begin();
+    story.lose_stores();
+    story.write_all(kClient);
+    story.crash(kClient);  // with its hints
+    return story.lost();
   });
 }
 
@@ -185,24 +193,29 @@ TEST_CASE("rules: a copy would miss the writes that the source has not yet store
   });
 }
 
-// n2 sleeps through a write, and n3 loses its disk. Then n1 is gone, too.
+// n2 sleeps through a write, and n3 loses its disk. n1 is down while n3 copies.
 TEST_CASE("rules: a copy of one owner would miss what the others were told") {
   check_needed(Rule::kMergeSources, [](RuleSet rules) {
-    MoveStory story(ClusterOptions{.nodes = 3, .rules = rules});
-    story.begin(3);
+    MoveStory story(ClusterOptions{.nodes = 5, .rules = rules});
+    story.begin(5);
+    story.change(0, {.weights = {{"n4", 0}, {"n5", 0}}});
+    story.settle();
     story.isolate(1);
     for (const auto& [key, answer] :
          story.ask_all(0, [](const std::string& key) { return put_request(key, "late"); })) {
       CHECK(answer == "OK");
     }
     story.run_for(seconds(10));  // until what stands before the cut is lost
+    story.crash(0);
     story.crash(2);
     story.heal_network();
     story.set_up_anew(2, true);
     story.start(2);
-    REQUIRE(story.run_until([&] { return story.settled(); }, seconds(90)));
-    story.crash(0);
+    story.run_for(seconds(60));
     size_t stale = 0;
+    for (const auto& [key, answer] : story.ask_all(1, get_request)) stale += answer == "first";
+    story.start(0);
+    story.settle();
     for (const auto& [key, answer] : story.ask_all(1, get_request)) stale += answer != "late";
     return stale;
   });

@@ -1,5 +1,6 @@
 // Stories of transactions over several keys.
 #include <algorithm>
+#include <memory>
 #include <string>
 
 #include "storage/decision_slots.h"
@@ -21,6 +22,7 @@ struct TransactionStory : Story {
   explicit TransactionStory(RuleSet rules = {}, size_t nodes = 3)
       : Story(ClusterOptions{.nodes = nodes, .rules = rules}) {
     form();
+    view = newest_view();
   }
 
   static node::Request set_both(const std::string& value) {
@@ -37,8 +39,7 @@ struct TransactionStory : Story {
   // As the disk of node i has it.
   template <typename Test>
   bool stored(size_t i, const std::string& key, Test test) {
-    const auto encoded =
-        node(i).disk().read(storage::data_key(newest_view()->partition_of(key), key));
+    const auto encoded = node(i).disk().read(storage::data_key(view->partition_of(key), key));
     return encoded && test(*storage::RecordView::parse(*encoded));
   }
   bool is_locked(size_t i, const std::string& key) {
@@ -81,6 +82,8 @@ struct TransactionStory : Story {
     std::ranges::sort(keys);
     return keys;
   }
+
+  std::shared_ptr<const node::ClusterView> view;
 };
 
 TEST_CASE("transactions: all daemons see all of one, and no scan shows its slot") {
@@ -160,7 +163,11 @@ TEST_CASE("transactions: a locked key does not expire, and does once it is let g
     story.run_for(seconds(3));
     const auto at_one = story.call(1, node::GetRequest{"a", {node::Level::kOne}});
     if (has_rule) CHECK(std::get<node::GetReply>(*at_one).expires_at_ms != 0);
-    CHECK(story.read(1, "a") == (has_rule ? "old" : "(nothing)"));
+    CHECK(story.read(1, "a") == "old");
+    pb::AtomicStep get;
+    get.set_kind(pb::AtomicStep::GET);
+    const auto by_step = story.call(1, request_on({"a"}, {get}));
+    CHECK(std::get<node::AtomicReply>(*by_step).outcome.steps(0).existed() == has_rule);
     story.run_for(seconds(40));
     CHECK(story.read(1, "a") == "(nothing)");
   }
@@ -169,12 +176,13 @@ TEST_CASE("transactions: a locked key does not expire, and does once it is let g
 TEST_CASE("transactions: a write ends a WATCH, and a lock alone does not") {
   TransactionStory story;
   REQUIRE(story.set(0, "a", "old") == "OK");
-  const storage::Version version = std::get<node::GetReply>(*story.get(0, "a")).version;
+  const auto read = std::get<node::GetReply>(*story.get(0, "a"));
   node::Request watching = story.set_both("new");
   pb::AtomicCommand& watch = std::get<node::TransactionRequest>(watching).keys[0].watch;
   watch.set_is_watched(true);
-  watch.set_watched_hlc(version.hlc);
-  watch.set_watched_node(version.node.value);
+  watch.set_watched_hlc(read.changed);
+  watch.set_watched_at(read.read_at);
+  watch.set_had_value(true);
   CHECK(story.run(1, request_on({"a", "b"}, {call_step({"MGET", "a", "b"})})) == "old");
   CHECK(story.run(0, watching) == "OK");
   CHECK(story.run(0, watching) == "changed");

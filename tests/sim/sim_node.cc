@@ -19,7 +19,6 @@ namespace {
 
 DiskConfig with_bug(DiskConfig config, PlantedBug bug) {
   config.acknowledges_early = bug == PlantedBug::kAcknowledgeBeforeSync;
-  config.forgets_versions = bug == PlantedBug::kForgetVersions;
   return config;
 }
 

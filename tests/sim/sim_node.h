@@ -32,7 +32,6 @@ enum class PlantedBug {
   kForgeAcknowledgement,   // some writes are acknowledged by the network, not by the replica
   kForgeAbsence,           // some replicas say "absent" whatever they hold
   kForgetCeiling,          // the disk loses how far the clocks may have come
-  kForgetVersions,         // the disk loses how new its records are, and replaces them unseen
   kAbort,                  // the first write kills the simulator itself
 };
 

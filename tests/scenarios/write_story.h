@@ -1,0 +1,128 @@
+// WriteStory: three owners of all keys, and three members without data that coordinate. So each
+// step of a write crosses the network, where the story can hold it. No copies are compared unless
+// it asks for that. For the scenarios.
+#pragma once
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tests/scenarios/move_story.h"
+#include "tests/scenarios/step_requests.h"
+#include "tests/sim/entries.h"
+
+namespace torc::sim {
+
+class WriteStory : public Story {
+ public:
+  static constexpr size_t kA = 0, kB = 1, kC = 2;  // the owners
+  static constexpr size_t kX = 3, kY = 4, kZ = 5;  // the coordinators
+
+  using Members = std::vector<size_t>;
+  // Empty until the answer has come.
+  using Answer = std::shared_ptr<std::string>;
+
+  explicit WriteStory(node::RuleSet rules = {},
+                      size_t promise_slots = ClusterOptions().promise_slots)
+      : Story(ClusterOptions{.nodes = 6,
+                             .promise_slots = promise_slots,
+                             .repair = {.pass_interval = std::chrono::hours(1),
+                                        .settle_time = std::chrono::hours(1)},
+                             .rules = rules}) {
+    for (size_t i = 0; i < size(); ++i)
+      node(i).set_sieve([this, i](const pb::Envelope& message) { return keeps(i, message); });
+    form();
+    plan_and_commit(*this, kA, {.weights = {{"n4", 0}, {"n5", 0}, {"n6", 0}}});
+    settle();
+    run_for(std::chrono::seconds(10));  // the clocks are compared
+  }
+
+  // All owners have it afterwards.
+  void prepare(const std::string& key, const std::string& value,
+               std::optional<int64_t> expires_in_ms = {}) {
+    REQUIRE(heard(call(kA, put_request(key, value, expires_in_ms))) == "OK");
+    run_for(kMoment);
+  }
+
+  // From now on these owners hear nothing from the coordinator about keys.
+  void hold_all(size_t from, Members owners) { holds_[from] = {std::move(owners), true}; }
+  // They hear its reads and asks, but not its stores.
+  void hold_stores(size_t from, Members owners) { holds_[from] = {std::move(owners), false}; }
+  // Ends its hold; what was held arrives.
+  void let_pass(size_t from) {
+    Hold hold = std::move(holds_.extract(from).mapped());
+    for (auto& [owner, message] : hold.kept) node(owner).hand_over(std::move(message));
+  }
+
+  Answer begin(size_t i, node::Request request) {
+    Answer answer = std::make_shared<std::string>();
+    submit(i, std::move(request), [answer](const node::Reply* reply) {
+      *answer = reply != nullptr ? heard_of(*reply) : "(died)";
+    });
+    return answer;
+  }
+  // The write has asked and run. Its store is held on the way to `missed`; the others have it.
+  Answer begin_and_stall(size_t i, node::Request request, const Members& missed = {kA, kB, kC}) {
+    hold_stores(i, missed);
+    Answer answer = begin(i, std::move(request));
+    REQUIRE(run_until([&] { return holds_[i].kept.size() >= missed.size(); }, kMoment));
+    if (missed.size() < 3) run_for(kMoment);
+    return answer;
+  }
+  // Only this owner gets the store, and the coordinator dies.
+  void leave_with(size_t owner, size_t i, node::Request request) {
+    Members others{kA, kB, kC};
+    std::erase(others, owner);
+    begin_and_stall(i, std::move(request), others);
+    crash(i);
+    holds_.erase(i);
+  }
+  std::string await(const Answer& answer) {
+    REQUIRE(run_until([&] { return !answer->empty(); }, 2 * kRequestTimeout));
+    return *answer;
+  }
+  // Lets the stalled write go on.
+  std::string finish(size_t i, const Answer& answer) {
+    let_pass(i);
+    return await(answer);
+  }
+
+  std::string run(size_t i, node::Request request) { return heard_of(call(i, std::move(request))); }
+  // The coordinator does not reach these owners, now or later.
+  std::string run_without(Members owners, size_t i, node::Request request) {
+    hold_all(i, std::move(owners));
+    return run(i, std::move(request));
+  }
+
+ private:
+  // Enough for what is under way to arrive, and to be synced.
+  static constexpr Duration kMoment = std::chrono::milliseconds(50);
+
+  struct Hold {
+    Members owners{};
+    bool holds_all = false;
+    std::vector<std::pair<size_t, pb::Envelope>> kept{};
+  };
+
+  bool keeps(size_t owner, const pb::Envelope& message) {
+    const auto is_store = [](const Entry& entry) { return carries_record(entry.head.verb); };
+    if (!message.has_batch()) return false;
+    for (auto& [from, hold] : holds_) {
+      if (message.sender() == node(from).peer().to_bytes() &&
+          std::ranges::count(hold.owners, owner) != 0 &&
+          (hold.holds_all || std::ranges::any_of(entries_of(message), is_store))) {
+        hold.kept.emplace_back(owner, message);
+        return true;
+      }
+    }
+    return false;
+  }
+
+  std::map<size_t, Hold> holds_;  // by coordinator
+};
+
+}  // namespace torc::sim
