@@ -11,41 +11,16 @@
 namespace torc::sim {
 namespace {
 
-constexpr std::array<const char*, node::kRules> kRuleNames = {"stamp",
-                                                              "joint-writes",
-                                                              "joint-reads",
-                                                              "read-old-owners",
-                                                              "fresh-tally",
-                                                              "source-adopts",
-                                                              "snapshot-in-order",
-                                                              "merge-sources",
-                                                              "session-fence",
-                                                              "synced-adoption",
-                                                              "empty-receiver",
-                                                              "tell-purged",
-                                                              "close-first",
-                                                              "equal-garbage",
-                                                              "fence-repairs",
-                                                              "blind-asks",
-                                                              "promise-stores",
-                                                              "promise-blind",
-                                                              "read-agreed",
-                                                              "store-unless-agreed",
-                                                              "find-in-log",
-                                                              "find-base",
-                                                              "unknown-after-set",
-                                                              "floor",
-                                                              "repair-from-majority",
-                                                              "settle-merged",
-                                                              "end-is-written",
-                                                              "renew-in-time",
-                                                              "prefer-bytes",
-                                                              "lock-blocks-writes",
-                                                              "read-asks-decision",
-                                                              "abort-first",
-                                                              "own-lock-only",
-                                                              "keep-decision",
-                                                              "lock-holds-expiry"};
+// clang-format off
+constexpr std::array<const char*, node::kRules> kRuleNames = {
+    "stamp", "joint-writes", "joint-reads", "read-old-owners", "fresh-tally", "source-adopts",
+    "snapshot-in-order", "merge-sources", "session-fence", "synced-adoption", "empty-receiver",
+    "tell-purged", "close-first", "equal-garbage", "fence-repairs", "blind-asks", "promise-stores",
+    "promise-blind", "read-agreed", "store-unless-agreed", "find-in-log", "find-base",
+    "unknown-after-set", "floor", "repair-from-majority", "settle-merged", "end-is-written",
+    "renew-in-time", "prefer-bytes", "lock-blocks-writes", "read-asks-decision", "abort-first",
+    "own-lock-only", "keep-decision", "lock-holds-expiry"};
+// clang-format on
 constexpr size_t kNodes = 4;
 constexpr double kMinutes = 0.2;
 // Seeds that are run before it is looked whether one has failed.

@@ -37,7 +37,6 @@ struct NodeMetrics {
   uint64_t puts = 0;
   uint64_t unavailable = 0;
   uint64_t timeouts = 0;
-  uint64_t batched = 0;  // reads and writes that were answered in a batch
   uint64_t stale_retries = 0;
   uint64_t read_repairs = 0;
   uint64_t hints = 0;  // writes kept for members that missed them

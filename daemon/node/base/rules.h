@@ -1,6 +1,6 @@
-// Rule: what keeps data safe while it moves (moves/README.md), and deletions done when their
-// records are purged (purge_fence.h). A daemon keeps every rule; the simulator can switch one off,
-// to see that something goes wrong without it and that it would notice. Plain values.
+// Rule: what keeps answers exact, data safe while it moves (moves/README.md), and deletions done
+// when their records are purged (purge_fence.h). A daemon keeps every rule; the simulator can
+// switch one off, to see that something goes wrong without it and that it would notice.
 #pragma once
 
 #include <cstdint>

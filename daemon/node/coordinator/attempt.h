@@ -21,6 +21,15 @@
 
 namespace torc::node {
 
+// A lock lapses after four usual rounds, within these limits. Slow work renews it for the longer.
+constexpr Duration kLeaseMin = std::chrono::milliseconds(20);
+constexpr Duration kLeaseMax = std::chrono::seconds(1);
+
+// At a rate that even a slow network reaches.
+constexpr Duration carrying_time(size_t bytes) {
+  return std::chrono::milliseconds(bytes / 8192);
+}
+
 // What attempts use, and what they hand back.
 struct AttemptContext {
   Runtime& runtime;

@@ -39,7 +39,7 @@ Slots::Slot Slots::take() {
     return view.owners(view.partition_of(slot_key(slot.number)));
   };
   if (epoch_ == 0) {
-    // Daemons that lead none begin at different ones.
+    // Daemons that are the first owner of none begin at different ones.
     const uint64_t first = runtime_.env.random() % kSlots;
     for (uint32_t i = 0; i < kSlots; ++i)
       slots_.push_back({static_cast<uint32_t>((first + i) % kSlots)});

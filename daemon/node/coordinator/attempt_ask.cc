@@ -1,0 +1,294 @@
+// The first step of an Attempt: promises, locks and records from the owners.
+#include <algorithm>
+#include <utility>
+
+#include "daemon/node/coordinator/attempt.h"
+#include "storage/reconcile.h"
+
+namespace torc::node {
+namespace {
+
+using storage::Wanted;
+
+constexpr Duration kTimerMin = std::chrono::milliseconds(2);
+
+uint16_t lease_ms_of(Duration lease) {
+  return static_cast<uint16_t>(std::min(lease, kLeaseMax) / std::chrono::milliseconds(1));
+}
+
+}  // namespace
+
+void Attempt::ask_first(Wanted wanted) {
+  const ReplicaSet first = heal() != nullptr ? round_.reachable()
+                           : locked_ != 0    ? locked_
+                                             : round_.fastest(quorum_);
+  next_round(Stage::kAsking);
+  wanted_ = wanted;
+  copies_.clear();
+  closed_lowest_ = floor_lowest_ = time_lowest_ = UINT64_MAX;
+  closed_highest_ = 0;
+  room_ = runtime_.config.summary_bytes_min;
+  whole_ = wanted == Wanted::kWhole ? round_.all() : 0;
+  fetched_ = fetching_ = 0;
+  if (mode_ == Mode::kRead) {
+    // One owner sends the value. A client with a permit knows that it is large.
+    if (const auto* const get = commands_.front().as<GetRequest>())
+      room_ = std::max(room_, get->bytes_max);
+    whole_ = fetched_ = fetching_ = 1u << round_.best_of(first & round_.compared());
+    fetching_since_ = now();
+  }
+  ask(first);
+  wake_after(std::clamp(usual(&Link::read_limit, first), kTimerMin, kResendAfter));
+}
+
+void Attempt::ask(ReplicaSet owners) {
+  if (owners == 0) return;
+  RequestHead head{.round = round_id_};
+  if (mode_ == Mode::kWrite) {
+    const Duration cycle = usual(&Link::read_limit, owners) + usual(&Link::store_limit, owners);
+    head.verb = Verb::kAsk;
+    head.time = ballot_.hlc;
+    head.lease_ms = lease_ms_of(renewed_at_ != Instant() ? kLeaseMax
+                                                         : std::max(4 * cycle, kLeaseMin) *
+                                                               (1 << std::min(tries_ / 2, 6u)));
+    head.may_retry = are_all_blind() ? 0 : 1;
+    locked_ |= owners;
+  }
+  round_.asked |= owners;
+  round_.later &= ~owners;
+  for_each_of(owners, [&](uint32_t owner) {
+    const bool is_whole = (whole_ >> owner & 1) != 0;
+    head.wanted = is_whole ? Wanted::kWhole : std::min(wanted_, Wanted::kHead);
+    head.record_bytes = static_cast<uint32_t>(is_whole ? room_ : runtime_.config.summary_bytes_min);
+    context_.links.send(round_.link(owner), round_.epoch(), head, key());
+  });
+}
+
+void Attempt::take_record(uint32_t owner, const ReplyHead& head, std::string_view record,
+                          const pb::BatchReply& reply) {
+  const ReplicaSet bit = 1u << owner;
+  if (record.size() == head.record_bytes || head.record_bytes > room_) fetching_ &= ~bit;
+  if (record.empty() && head.record_bytes != 0 && head.record_bytes <= kRecordBytesMax) {
+    // Its siblings alone are large, so it has to come whole from each owner.
+    if ((fetching_ & bit) != 0) return;
+    round_.later |= bit;
+    if (has_room_for(head.record_bytes)) fetch(owner);
+    return;
+  }
+  if (head.record_bytes > kRecordBytesMax || !copies_.add(owner, record, head.record_bytes)) {
+    round_.failed |= bit;
+    return;
+  }
+  round_.answered |= bit;
+  closed_lowest_ = std::min(closed_lowest_, reply.closed());
+  closed_highest_ = std::max(closed_highest_, reply.closed());
+  floor_lowest_ = std::min(floor_lowest_, reply.expiry_floor());
+  if (reply.expiry_time() != 0) time_lowest_ = std::min(time_lowest_, reply.expiry_time());
+}
+
+void Attempt::advance_asking() {
+  if (!quorum_.is_met_by(round_.possible())) {
+    if (!quorum_.is_met_by(round_.all() & ~round_.failed))
+      return fail({ErrorReply::kError, "storage failed: " + round_.who_answered()});
+    if (round_.refused != 0) return retry();
+    if (round_.failed == 0) return start_round();  // owners have died
+  }
+  if (!is_enough(round_.answered)) {
+    if (!quorum_.is_met_by(round_.answered | round_.awaited())) ask(round_.unasked());
+    return;
+  }
+  if (mode_ == Mode::kWrite) return conclude_ask();
+  heal() != nullptr ? conclude_heal() : conclude_read();
+}
+
+bool Attempt::hears_others() {
+  if (const ReplicaSet others = round_.unasked()) {
+    ask(others);
+    is_late_ = false;
+    wake_after(std::clamp(usual(&Link::read_limit, others), kTimerMin, kResendAfter));
+  }
+  return round_.awaited() != 0 && !is_late_;
+}
+
+void Attempt::conclude_read() {
+  const bool is_weak = !quorum_.are_majorities() || !runtime_.keeps(Rule::kReadAgreed);
+  const Quorum majority = round_.majority();
+  // Above a majority it is to see what a weak write has left with one owner.
+  Copy* const held = is_weak || level_.kind != Level::kQuorum
+                         ? &copies_.newest(round_.compared(), runtime_.keeps(Rule::kPreferBytes))
+                         : copies_.held_by(majority);
+  if (held == nullptr || (!is_weak && !majority.is_met_by(held->holders))) {
+    if (!hears_others()) go_on_with_ballot();
+    return;
+  }
+  Command& command = commands_.front();
+  const GetRequest* const get = command.as<GetRequest>();
+  RunFacts known;
+  bool is_over = false;
+  if (get == nullptr || !storage::is_bare_value(held->record)) {
+    known = facts();
+    const storage::RecordView record = held->view();
+    const uint64_t expires_at = record.expires_at();
+    if (expires_at > known.past_ms && !known.knows_time && !is_weak) return wait_for_time();
+    is_over = expires_at != 0 && !record.is_live(known.past_ms);
+    // Once the floors of all owners have passed it, none holds a renewal or will take one.
+    const bool may_stay_over = floor_lowest_ >= expires_at;
+    if (is_over && !is_weak && runtime_.keeps(Rule::kEndIsWritten) &&
+        (!may_stay_over || held->holders != round_.all())) {
+      if (!may_stay_over || !hears_others()) go_on_with_ballot();
+      return;
+    }
+  }
+  const bool is_too_large = get != nullptr && get->bytes_max != 0 && held->bytes > get->bytes_max;
+  if (!held->is_whole() && !is_over && !is_too_large) return fetch_value(*held);
+  if (!is_weak && held->bytes != 0) {
+    for_each_of(round_.answered & ~held->holders, [&](uint32_t owner) {
+      ++runtime_.metrics.read_repairs;
+      if (!held->is_whole() || runtime_.is_large(key().size() + held->bytes))
+        return context_.missed.missed(round_.link(owner).member, key());
+      context_.links.send(round_.link(owner), round_.epoch(),
+                          {.time = closed_lowest_, .verb = Verb::kRepair}, key(), held->record);
+    });
+  }
+  if (get == nullptr) return run(*held, known);
+  Outcome outcome = read_outcome(command, std::move(*held), known);
+  if (is_weak) outcome.lock.clear();
+  deliver(command, std::move(outcome));
+  end(1);
+}
+
+void Attempt::conclude_heal() {
+  Copy& newest = copies_.newest(round_.all());
+  const ReplicaSet lacking = round_.answered & ~newest.holders;
+  if (lacking == 0) return end_heal(round_.answered);
+  // Else it may be a write that has failed, and a round that has not seen it may be under way.
+  if (!quorum_.is_met_by(newest.holders) && runtime_.keeps(Rule::kRepairFromMajority))
+    return go_on_with_ballot();
+  if (!newest.is_whole()) return fetch_value(newest);
+  record_ = std::move(newest.record);
+  const ReplicaSet holders = newest.holders;
+  const ReplicaSet failed = round_.failed;
+  begin_storing(Verb::kRepair, closed_lowest_, lacking);
+  round_.asked |= round_.answered = holders;
+  round_.asked |= round_.failed = failed;
+}
+
+void Attempt::conclude_ask() {
+  // Blind writes may count as just before another, which could have ended before the later ones
+  // came.
+  if (!are_all_blind()) take_more();
+  RunFacts known = facts();
+  if (wanted_ == Wanted::kIfTyped) return run({}, known);
+  const Copy& base = copies_.newest(round_.compared(), runtime_.keeps(Rule::kPreferBytes));
+  const storage::RecordView record = base.view();
+  // A weak write has passed the promises.
+  if (const uint64_t newest = storage::newest_hlc(record); newest >= ballot_.hlc) {
+    if (runtime_.observe(newest)) return retry();
+    return fail(
+        {ErrorReply::kUnavailable, "the key was written by a clock that is far ahead of this one"});
+  }
+  if (!look_up_sent(record)) return;
+  // Else another record, or an earlier store of these commands, could yet win.
+  const bool is_settled =
+      is_enough(base.holders) && (sent_.empty() || record.version.hlc >= sent_.back().ballot);
+  known.must_store = !is_settled && runtime_.keeps(Rule::kStoreUnlessAgreed);
+  run(base, known);
+}
+
+void Attempt::fetch_value(const Copy& copy) {
+  // This daemon's own reads do not get lost; to read elsewhere, too, would make all of them slower.
+  const bool is_large = runtime_.is_large(copy.bytes);
+  bool is_coming = false;
+  for_each_of(fetching_ & round_.reachable(), [&](uint32_t owner) {
+    // It is busy with this record, or with those before it.
+    const Address address = context_.cluster.address_of(round_.link(owner).member);
+    const Instant moved =
+        std::max({fetching_since_, moved_at(owner), runtime_.parcels.moved_at(address)});
+    is_coming |= is_large ? now() < moved + kLeaseMax + carrying_time(copy.bytes) / 4 : !is_late_;
+  });
+  if (is_coming || !has_room_for(copy.bytes)) return;
+  if (const ReplicaSet sources = copy.sources & round_.reachable() & ~fetched_)
+    return fetch(round_.best_of(sources));
+  // All are sending it. To ask for more would make a slow link slower.
+  const ReplicaSet senders = copy.sources & round_.reachable();
+  if (!is_large && senders != 0 && (senders & ~fetching_) == 0) return;
+  if ((fetching_ & round_.reachable() & copy.sources) != 0 &&
+      (is_large || now() - fetching_since_ < kResendAfter)) {
+    if (now() - fetching_since_ < 4 * kLeaseMax || now() < extended_until_) return;
+  }
+  // They hold another one by now. Under a lock it stands still.
+  mode_ == Mode::kRead ? go_on_with_ballot() : retry();
+}
+
+void Attempt::fetch(uint32_t owner) {
+  whole_ = fetched_ |= 1u << owner;
+  fetching_ |= 1u << owner;
+  fetching_since_ = now();
+  is_late_ = false;
+  if (runtime_.is_large(room_)) hold_locks();
+  ask(1u << owner);
+  wake_after(std::clamp(2 * round_.link(owner).read_limit, kTimerMin, kResendAfter));
+}
+
+bool Attempt::has_room_for(size_t bytes) {
+  if (bytes <= room_) return true;
+  Command& command = commands_.front();
+  if (const auto* const get = command.as<GetRequest>(); get != nullptr && mode_ == Mode::kRead) {
+    if (get->bytes_max != 0) {
+      deliver(command, {LargeReply{bytes}});
+      end(1);
+      return false;
+    }
+  } else if (bytes > permit_.bytes()) {
+    Permits& permits = runtime_.permits;
+    const auto on_grant = [this] {
+      wake_after({});
+      context_.on_changed(slot_);
+    };
+    // Twice as much if it has grown, or a record that keeps growing would never fit.
+    const size_t wanted = std::max(bytes, std::min(2 * permit_.bytes(), kRecordBytesMax));
+    if (permit_.is_waiting() ||
+        !(heal() != nullptr ? permits.repairs : permits.records)
+             .acquire(permit_, wanted, connection_of(command.id), on_grant)) {
+      return false;
+    }
+  }
+  room_ = std::max(bytes, permit_.bytes());
+  fetched_ &= fetching_;  // the others may have sent the head for lack of room
+  return true;
+}
+
+void Attempt::wait_for_time() {
+  const TimeState& time = context_.time;
+  lacks_time_ = true;
+  const bool hears = stage_ == Stage::kAsking && hears_others();
+  if (!hears && sent_.empty() && (time.has_no_time || time.refuses_lifetimes()))
+    return fail(overdue_error(commands_.front()));
+  wake_after(std::min(wake_at_ - now(), retry_delay_));
+}
+
+void Attempt::tell_owners(Verb verb, Duration lease) {
+  const RequestHead head{
+      .round = round_id_ - 1, .time = ballot_.hlc, .lease_ms = lease_ms_of(lease), .verb = verb};
+  for_each_of(locked_ & ~round_.refused, [&](uint32_t owner) {
+    context_.links.send(round_.link(owner), round_.epoch(), head, key());
+  });
+}
+
+void Attempt::hold_locks() {
+  if (locked_ == 0 || (renewed_at_ != Instant() && now() - renewed_at_ < kResendAfter)) return;
+  renewed_at_ = now();
+  tell_owners(Verb::kRenew, kLeaseMax);
+}
+
+void Attempt::release() {
+  if (job_ != 0) runtime_.jobs.cancel(std::exchange(job_, 0));
+  // A store ends the lock.
+  if (stage_ != Stage::kStoring) tell_owners(Verb::kRelease);
+  locked_ = 0;
+  renewed_at_ = {};
+  outcomes_ = nullptr;
+  ballot_ = {};
+}
+
+}  // namespace torc::node

@@ -1,0 +1,176 @@
+// The second and third step of an Attempt: its commands run, and the owners store the new record.
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "daemon/node/coordinator/attempt.h"
+#include "daemon/node/coordinator/key_log.h"
+
+namespace torc::node {
+
+using storage::Wanted;
+
+// ---- Run
+
+RunFacts Attempt::facts() const {
+  const ExpiryClock& expiry = context_.expiry;
+  const bool has_read = round_.answered != 0;
+  std::optional<uint64_t> now_ms = expiry.now_ms();
+  if (!now_ms && has_read && time_lowest_ != UINT64_MAX) now_ms = time_lowest_;
+  return {
+      .ballot = ballot_,
+      .is_blind = mode_ != Mode::kRead && wanted_ == Wanted::kIfTyped,
+      .may_stop_early = sent_.empty(),
+      .may_be_out = commands_.front().id >> 32 == kInnerConnection && context_.cluster.may_be_out(),
+      .purged = has_read ? closed_highest_ : 0,
+      .clock = runtime_.hlc.read(0),
+      .past_ms = std::max(now_ms.value_or(0), has_read ? floor_lowest_ : 0),
+      .knows_time = now_ms.has_value(),
+      .begin_ms = expiry.begin_ms(),
+      .rules = runtime_.config.rules};
+}
+
+bool Attempt::look_up_sent(const storage::RecordView& base) {
+  outcomes_ = nullptr;
+  if (sent_.empty()) return true;
+  const KeyLog log = KeyLog::of(base, closed_highest_);
+  const uint64_t first = sent_.front().ballot;
+  const uint64_t own = log.last_of(context_.cluster.self);
+  const auto found = std::ranges::find(sent_, own, &Sent::ballot);
+  if (found != sent_.end()) {
+    if (runtime_.keeps(Rule::kFindInLog)) outcomes_ = &found->outcomes;
+  } else if (log.base >= first && are_all_blind()) {
+    // Whether or not they were stored: they count as just before that write, and nobody saw them.
+    if (runtime_.keeps(Rule::kFindBase)) outcomes_ = &sent_.front().outcomes;
+  } else if (std::max({log.base, log.forgotten, own}) >= first &&
+             runtime_.keeps(Rule::kUnknownAfterSet)) {
+    fail({ErrorReply::kTimeout, "the key was overwritten meanwhile"});
+    return false;
+  }
+  return true;
+}
+
+void Attempt::run(const Copy& base, const RunFacts& facts) {
+  // Commands that have happened only need their record to stay.
+  const auto commands =
+      std::span<const Command>(commands_).first(outcomes_ == nullptr ? taken_ : 0);
+  Run done = run_commands(commands, base, facts);
+  if (done.need == Run::Need::kValue) return fetch_value(base);
+  if (done.need == Run::Need::kThread) return run_elsewhere(commands, base, facts);
+  on_run(std::move(done));
+}
+
+void Attempt::run_elsewhere(std::span<const Command> commands, const Copy& base, RunFacts facts) {
+  facts.may_take_long = true;
+  stage_ = Stage::kRunning;
+  hold_locks();
+  const auto done = std::make_shared<Run>();
+  job_ = runtime_.jobs.run([done, own = std::vector(commands.begin(), commands.end()), base,
+                            facts] { *done = run_commands(own, base, facts); },
+                           [this, done](bool has_run) {
+                             job_ = 0;
+                             stage_ = Stage::kAsking;
+                             if (has_run) on_run(std::move(*done));
+                             context_.on_changed(slot_);
+                           });
+}
+
+void Attempt::on_run(Run run) {
+  // On another thread it may have got further, to a command that needs the value.
+  if (run.need == Run::Need::kValue)
+    return fetch_value(copies_.newest(round_.compared(), runtime_.keeps(Rule::kPreferBytes)));
+  if (run.need != Run::Need::kNothing) return wait_for_time();
+  // A blind write's value has its client's permit.
+  if (wanted_ == Wanted::kWhole && runtime_.is_large(run.record.size()) &&
+      !has_room_for(run.record.size())) {
+    return;
+  }
+  if (!run.warning.empty()) runtime_.warn_of_client(run.warning);
+  if (outcomes_ == nullptr) {
+    taken_ = run.outcomes.size();
+    // Without a store nothing shows that the record still stood when the later ones came.
+    if (run.record.empty()) run.outcomes.resize(std::min(taken_, early_));
+    outcomes_ = run.has_effect ? &sent_.emplace_back(ballot_.hlc).outcomes : &unsent_;
+    *outcomes_ = std::move(run.outcomes);
+  }
+  if (run.record.empty())
+    return heal() != nullptr ? end_heal(round_.answered) : deliver(*outcomes_);
+  record_ = std::move(run.record);
+  runtime_.metrics.read_repairs += !run.has_effect && heal() == nullptr;
+  if (runtime_.is_large(record_.size())) hold_locks();
+  begin_storing(mode_ == Mode::kWeak ? Verb::kWeak
+                : run.has_effect     ? Verb::kStore
+                                     : Verb::kSettle,
+                run.alive_until, round_.reachable());
+  if (!quorum_.is_met_by(round_.reachable())) advance_storing();
+}
+
+// ---- Store
+
+void Attempt::begin_storing(Verb verb, uint64_t time, ReplicaSet owners) {
+  next_round(Stage::kStoring);
+  copies_.clear();
+  fetching_ = 0;
+  store_ = {.round = round_id_, .time = time, .verb = verb};
+  store(owners);
+  wake_after(kResendAfter);
+}
+
+void Attempt::store(ReplicaSet owners) {
+  round_.repeated |= owners & round_.asked;
+  round_.asked |= owners;
+  round_.later &= ~owners;
+  if (heal() != nullptr) runtime_.metrics.healed_records += count_of(owners);
+  for_each_of(owners, [&](uint32_t owner) {
+    context_.links.send(round_.link(owner), round_.epoch(), store_, key(), record_);
+  });
+}
+
+void Attempt::advance_storing() {
+  if (is_enough(round_.answered)) {
+    if (heal() != nullptr) return end_heal(round_.answered);
+    note_missed();
+    return deliver(*outcomes_);
+  }
+  // It may have been purged since it was read.
+  if (store_.verb == Verb::kRepair && round_.refused != 0) return go_on_with_ballot();
+  if (leaves_to_stand_ins() || quorum_.is_met_by(round_.possible())) return;
+  if (round_.refused != 0 && quorum_.is_met_by(round_.reachable() & ~round_.failed)) return retry();
+  if (round_.failed == 0 || round_.awaited() != 0) return;
+  if (round_.full != 0) {
+    return fail({ErrorReply::kDiskFull,
+                 "too few replicas have room on their disks: " + round_.who_answered()});
+  }
+  fail({ErrorReply::kTimeout, round_.who_answered() + "; torc status tells if a store is damaged"});
+}
+
+// What a stand-in keeps can come back after a deletion, so none is asked without need.
+bool Attempt::leaves_to_stand_ins() {
+  if (level_.kind != Level::kSloppy || mode_ != Mode::kWeak) return false;
+  if ((round_.awaited() != 0 && !is_late_) || round_.refused != 0) return false;
+  std::vector<NodeId> members = context_.stand_ins.for_partition(round_.partition());
+  const size_t needed = quorum_.lacks(round_.answered);
+  if (members.size() < needed) return false;
+  note_missed();
+  pb::KeptWrite write;
+  write.set_partition(round_.partition());
+  write.set_key(key());
+  write.set_record(std::move(record_));
+  const Command& command = commands_.front();
+  context_.stand_ins.keep({command.id, command.deadline, std::move(write), std::move(members),
+                           needed, std::get<PutReply>(*outcomes_->front().reply)});
+  end(1);
+  return true;
+}
+
+void Attempt::note_missed() {
+  // One that has promised a higher ballot gets that record.
+  const ReplicaSet open = round_.all() & ~round_.answered;
+  const ReplicaSet hopeful =
+      quorum_.is_met_by(round_.answered) ? round_.awaited() | round_.refused : 0;
+  if ((open & hopeful) != 0) context_.missed.unanswered(round_.partition());
+  for_each_of(open & ~hopeful,
+              [&](uint32_t owner) { context_.missed.missed(round_.link(owner).member, key()); });
+}
+
+}  // namespace torc::node
