@@ -102,7 +102,7 @@ build_command_load() {
     die "command_load does not build"
 }
 
-# await_commands PORTS WORDS...: until each daemon takes them. A new cluster may still have to raise its feature level.
+# await_commands PORTS WORDS...: until each daemon takes them. A new one first has to hear the others' clocks.
 await_commands() {
   local port try
   for port in ${1//,/ }; do

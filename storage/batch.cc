@@ -271,9 +271,13 @@ Result<MergeRecordResult> Batch::run_one(MergeRecord& request) {
   // Old records of one version can differ in their siblings, which are values, too.
   const bool is_held = stored->version == incoming->version && stored->causal == joined.causal;
   if (request.must_be_held && !is_unchanged && !is_held) return MergeRecordResult{.refused = true};
-  const MergeRecordResult result{.stored = joined.version,
-                                 .existed = incoming->tombstone && stored->is_live(request.now_ms)};
+  MergeRecordResult result{.stored = joined.version,
+                           .existed = incoming->tombstone && stored->is_live(request.now_ms)};
   if (is_unchanged) return result;
+  if (stored->version.hlc > request.returns_above) {
+    result.replaced = **slot.value;
+    result.key = request.key;
+  }
 
   slot.changed = true;
   changes_records_ = true;

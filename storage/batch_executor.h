@@ -50,7 +50,7 @@ class BatchExecutor {
   // other requests, which are still to be run.
   std::optional<StorageResult> execute_cached(StorageRequest& request) const;
 
-  // REQUIRES: the request is of Lane::kScans, which one thread at a time runs, or of kJobs.
+  // REQUIRES: the request is of Lane::kScans, which one thread at a time runs, or a RunJob.
   StorageResult execute_scan(const StorageRequest& request);
 
   // Any requests; results in order, after the one write is durable (sync) or written. Requests that

@@ -89,13 +89,17 @@ struct MergeRecord {
   // It may have been purged here since it was read elsewhere: it is refused unless a value at least
   // as new is stored.
   bool must_be_held = false;
+  // Of a repair: a record above this HLC that it replaces is returned.
+  uint64_t returns_above = UINT64_MAX;
 };
 struct MergeRecordResult {
   // The version stored afterwards. Newer than the request's version: the request has lost.
   Version stored{};
-  bool existed = false;   // of a weak deletion: the key had a live value before
-  bool is_typed = false;  // a weak write met siblings or a lock, and was not stored
-  bool refused = false;   // must_be_held, and it was not; nothing was stored
+  bool existed = false;    // of a weak deletion: the key had a live value before
+  bool is_typed = false;   // a weak write met siblings or a lock, and was not stored
+  bool refused = false;    // must_be_held, and it was not; nothing was stored
+  std::string replaced{};  // see returns_above
+  std::string key{};       // of that
 };
 
 // Many merges. Those behind too many large stored records get kBusy.
@@ -285,6 +289,7 @@ struct ShedValuesResult {
 // Work that would hold up the thread of the Node. It does not touch the store.
 struct RunJob {
   std::function<void()> job;
+  bool has_script = false;  // it may run to its limits, so no other work is to wait for it
 };
 struct RunJobResult {};
 
@@ -312,8 +317,8 @@ struct StorageResult {
 };
 
 // The lanes run beside each other. All that is no read or scan goes through the writer, in order.
-enum class Lane { kReads, kWrites, kScans, kLargeReads, kHugeReads, kJobs };
-constexpr size_t kLanes = 6;
+enum class Lane { kReads, kWrites, kScans, kLargeReads, kHugeReads, kJobs, kScripts };
+constexpr size_t kLanes = 7;
 constexpr Lane read_lane(size_t record_bytes) {
   if (record_bytes < kLargeRecordBytes) return Lane::kReads;
   return record_bytes < kHugeRecordBytes ? Lane::kLargeReads : Lane::kHugeReads;
@@ -327,7 +332,8 @@ inline Lane lane_of(const StorageRequest& request) {
       std::holds_alternative<BackupStep>(request.op)) {
     return Lane::kScans;
   }
-  if (std::holds_alternative<RunJob>(request.op)) return Lane::kJobs;
+  if (const auto* job = std::get_if<RunJob>(&request.op))
+    return job->has_script ? Lane::kScripts : Lane::kJobs;
   if (const auto* read = std::get_if<ReadRecord>(&request.op)) return read_lane(read->seen_bytes);
   const bool is_read = std::holds_alternative<ReadRecords>(request.op) ||
                        std::holds_alternative<ReadMeta>(request.op) ||

@@ -1,6 +1,5 @@
 #include <algorithm>
 #include <cstdio>
-#include <cstdlib>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
@@ -17,6 +16,7 @@
 #include "daemon/ctl/key_reader.h"
 #include "daemon/ctl/redis_layout.h"
 #include "daemon/ctl/top_text.h"
+#include "daemon/input/number.h"
 
 namespace torc::ctl {
 namespace {
@@ -66,7 +66,8 @@ Outcome export_group(KeyReader& reader, const std::vector<std::string_view>& key
       done.has_unreadable_keys |= is_unreadable(content.flaw);
     }
     if (!is_found) continue;
-    const auto at_ms = content.expires_at_ms < 0 ? -1LL : lead.taken_from(content.expires_at_ms);
+    const bool has_lead = content.expires_at_ms >= 0 && done.server == Server::kTorc;
+    const auto at_ms = has_lead ? lead.taken_from(content.expires_at_ms) : content.expires_at_ms;
     if (!at_ms) return std::unexpected(at_ms.error());
     print(dump_commands(content.key, content.type, content.elements, *at_ms));
     ++done.keys;
@@ -91,7 +92,7 @@ Outcome export_scanned(Client& client, Exported& done) {
     }
     if (!page && is_unreadable(page.error())) {
       // The high half of a cursor is the partition (node/coordinator/scanner.h).
-      cursor = std::to_string(((std::strtoull(cursor.c_str(), nullptr, 10) >> 32) + 1) << 32);
+      cursor = std::to_string(((input::to_number<uint64_t>(cursor).value_or(0) >> 32) + 1) << 32);
       ++done.unreadable_partitions;
       continue;
     }

@@ -163,6 +163,9 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   }
   void missed(NodeId owner, const std::string& key) override { repairer_.missed(owner, key); }
   void unanswered(uint32_t partition) override { repairer_.unanswered(partition); }
+  void undone(uint32_t partition, const std::string& key, const std::string& record) override {
+    repairer_.handoff().keep_own(partition, key, record);
+  }
 
  private:
   bool is_member() const { return cluster_.view != nullptr; }

@@ -20,10 +20,10 @@ class DiskWatch {
   // A batch of reads can wait for the disk a thousand times.
   static constexpr int kStuckReadTicks = 15;
   // It is slow when so many batches of writes have taken longer than this, until none has for
-  // kSoundTicks. An atomic command waits for several in a row.
+  // kSoundTicks. A transaction waits for several in a row.
   static constexpr uint64_t kSlowBatches = 5;
   static constexpr uint64_t kSlowUs = 500'000;
-  // Likewise it is stuck beyond this: a plain write can wait for four syncs, two of them for the
+  // Likewise it is stuck beyond this: a write can wait for four syncs, two of them for the
   // clock's ceiling, and has 5 s.
   static constexpr uint64_t kStuckUs = 1'500'000;
 

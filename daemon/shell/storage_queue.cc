@@ -343,7 +343,8 @@ Status StorageQueue::stop() {
 StorageQueue::Counters StorageQueue::counters() const {
   Counters counters;
   LaneCounters* const by_lane[] = {&counters.reads,       &counters.writes,     &counters.scans,
-                                   &counters.large_reads, &counters.huge_reads, &counters.jobs};
+                                   &counters.large_reads, &counters.huge_reads, &counters.jobs,
+                                   &counters.scripts};
   for (size_t i = 0; i < lanes_.size(); ++i) {
     const std::lock_guard lock(lanes_[i].mutex);
     *by_lane[i] = lanes_[i].counters;

@@ -1,10 +1,10 @@
-// StorageQueue: carries storage requests from the event loop to five threads and the results back:
-// a lane each for three sizes of reads and for scans, and one for everything else. Each lane takes
-// all that waits as one batch, so the longer a sync takes, the more writes share the next one; the
-// lane of writes keeps their order, every request is answered exactly once, and requests and
-// results are bounded in bytes: the lanes of reads and scans wait until their results are taken.
-// What is answered with kBusy has not run; see also large_requests.h.
-// submit, take_completed and stop are for the loop's thread (any one thread).
+// StorageQueue: carries storage requests from the event loop to other threads and the results back:
+// a lane each for three sizes of reads, scans, jobs and scripts, and one for writes. Each lane
+// takes all that waits as one batch, so the longer a sync takes, the more writes share the next
+// one; the lane of writes keeps their order, every request is answered exactly once, and requests
+// and results are bounded in bytes: the lanes of reads and scans wait until their results are
+// taken. What is answered with kBusy has not run; see also large_requests.h. submit, take_completed
+// and stop are for the loop's thread (any one thread).
 #pragma once
 
 #include <array>
@@ -63,6 +63,7 @@ class StorageQueue {
     LaneCounters large_reads;
     LaneCounters huge_reads;
     LaneCounters jobs;
+    LaneCounters scripts;
     LaneCounters scans;
     LaneCounters writes;
     uint64_t failed_syncs = 0;
@@ -147,7 +148,7 @@ class StorageQueue {
   bool writes(const Lane& lane) const { return &lane == &lanes_[kWrites]; }
   bool runs_one_by_one(const Lane& lane) const {
     return &lane == &lanes_[std::to_underlying(storage::Lane::kScans)] ||
-           &lane == &lanes_[std::to_underlying(storage::Lane::kJobs)];
+           &lane >= &lanes_[std::to_underlying(storage::Lane::kJobs)];
   }
 
   static constexpr auto kWrites = static_cast<size_t>(storage::Lane::kWrites);

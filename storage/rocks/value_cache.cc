@@ -206,11 +206,13 @@ void ValueCache::Shard::erase(std::string_view key, uint64_t hash) {
 }
 
 ValueCache::Slot* ValueCache::Shard::slot_of(std::string_view key, uint64_t hash) {
-  const uint64_t erased = erased_[prefix_of(key) % kGroups];
   for (Slot& slot : bucket_of(hash).slots) {
     if ((slot & kTagMask) != tag_of(hash)) continue;
     const uint64_t position = position_of(slot);
-    const bool is_there = head_ - position <= words_ && position >= erased;
+    // The table is seldom in the processor's cache, and seldom needed.
+    const bool is_there =
+        head_ - position <= words_ &&
+        (position >= last_erased_ || position >= erased_[prefix_of(key) % kGroups]);
     if (is_there && entry_of(slot).key() == key) return &slot;
   }
   return nullptr;

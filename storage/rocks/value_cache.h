@@ -84,7 +84,7 @@ class ValueCache {
     std::optional<size_t> copy(std::string_view key, uint64_t hash, std::string& out);
     void put(std::string_view key, std::string_view value, uint64_t hash);
     void erase(std::string_view key, uint64_t hash);
-    void erase_group(size_t group) { erased_[group] = head_; }
+    void erase_group(size_t group) { last_erased_ = erased_[group] = head_; }
 
     std::mutex mutex;
     Ticket writes = 0;
@@ -107,6 +107,7 @@ class ValueCache {
     uint64_t head_ = 0;
     // Where the head was when a group was last erased: entries before that do not count.
     std::array<uint64_t, kGroups> erased_{};
+    uint64_t last_erased_ = 0;  // the highest of these
   };
 
   Shard& shard_of(uint64_t hash) { return shards_[hash >> 60]; }

@@ -1,5 +1,6 @@
 #include "placement/compat/ketama.h"
 
+#include <absl/strings/escaping.h>
 #include <doctest/doctest.h>
 #include <openssl/evp.h>
 #include <rapidcheck.h>
@@ -39,15 +40,6 @@ Servers eight_servers() {
   return servers;
 }
 
-std::string hex(const uint8_t* bytes, size_t size) {
-  std::string out;
-  for (size_t i = 0; i < size; ++i) {
-    out += "0123456789abcdef"[bytes[i] >> 4];
-    out += "0123456789abcdef"[bytes[i] & 15];
-  }
-  return out;
-}
-
 TEST_CASE("ketama: a million keys on eight weighted servers give libketama's published MD5") {
   const Ketama ketama = make(eight_servers());
   const std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> digest(EVP_MD_CTX_new(),
@@ -66,7 +58,8 @@ TEST_CASE("ketama: a million keys on eight weighted servers give libketama's pub
   }
   uint8_t result[16];
   REQUIRE(EVP_DigestFinal_ex(digest.get(), result, nullptr) == 1);
-  CHECK(hex(result, sizeof result) == "5672b131391f5aa2b280936aec1eea74");
+  CHECK(absl::BytesToHexString({reinterpret_cast<const char*>(result), sizeof result}) ==
+        "5672b131391f5aa2b280936aec1eea74");
 }
 
 TEST_CASE("ketama: a server gets floorf(weight / total x 40 x servers) digests of four points") {

@@ -1,5 +1,6 @@
 #include "placement/ring_hash.h"
 
+#include <absl/strings/escaping.h>
 #include <doctest/doctest.h>
 
 #include <cmath>
@@ -11,12 +12,7 @@ namespace torc::placement::ring_hash_test {
 namespace {
 
 std::string hex(const std::array<uint8_t, 16>& digest) {
-  std::string out;
-  for (const uint8_t byte : digest) {
-    out += "0123456789abcdef"[byte >> 4];
-    out += "0123456789abcdef"[byte & 15];
-  }
-  return out;
+  return absl::BytesToHexString({reinterpret_cast<const char*>(digest.data()), digest.size()});
 }
 
 // The part of the keys that `hash mod n` sends elsewhere when n grows by one, in percent

@@ -174,5 +174,51 @@ TEST_CASE("races: a script without a conflict runs once, however long it takes")
   CHECK(story.read(WriteStory::kZ, "k") == (others_wait ? "2" : "1"));
 }
 
+TEST_CASE("races: commands on large values do not wait for slow scripts") {
+  constexpr size_t kX = WriteStory::kX;
+  WriteStory story;
+  const std::string large(400'000, 'v');
+  story.prepare("string", large);
+  story.call(kX, request_on({"hash"}, {call_step({"HSET", "hash", "field", large})}));
+  story.node(kX).disk().config().script_time = std::chrono::seconds(3);
+  const auto slow = story.begin(kX, request_on({"k"}, {script_step("while true do end", {"k"})}));
+  for (const Words& words : {Words{"EXPIRE", "string", "100"}, Words{"HSET", "hash", "a", "1"}}) {
+    const auto reply = story.call(kX, request_on({words[1]}, {call_step(words)}));
+    CHECK(std::get<node::AtomicReply>(*reply).outcome.steps(0).value() == ":1\r\n");
+  }
+  CHECK(slow->empty());
+}
+
+TEST_CASE("races: a read that writes the end of a value does not undo a write at level one") {
+  constexpr size_t kC = WriteStory::kC;
+  WriteStory story;
+  story.prepare("k", "old", 100);
+  story.isolate(kC);
+  story.run_for(milliseconds(200));
+  node::Request weak = put_request("k", "new");
+  std::get<node::PutRequest>(weak).level = {node::Level::kOne};
+  REQUIRE(story.run(kC, weak) == "OK");
+  story.run_for(milliseconds(200));
+  REQUIRE(story.read(WriteStory::kX, "k") == "(nothing)");
+  story.heal_network();
+  story.run_for(std::chrono::seconds(1));
+  story.call(WriteStory::kA, node::RepairRequest{story.newest_view()->partition_of("k")});
+  story.run_for(std::chrono::seconds(10));
+  CHECK(story.read(WriteStory::kX, "k") == "new");
+}
+
+TEST_CASE("races: a command that runs out of time does not take later ones with it") {
+  constexpr size_t kX = WriteStory::kX;
+  WriteStory story;
+  story.hold_all(kX, {WriteStory::kA, WriteStory::kB, WriteStory::kC});
+  const auto first = story.begin(kX, incr_request("k"));
+  story.run_for(milliseconds(4500));
+  const auto second = story.begin(kX, incr_request("k"));
+  story.let_pass(kX);
+  story.hold_stores(kX, {WriteStory::kA, WriteStory::kB, WriteStory::kC});
+  CHECK(story.await(first).starts_with("TIMEOUT"));
+  CHECK(story.finish(kX, second) == "2");
+}
+
 }  // namespace
 }  // namespace torc::sim::race_test

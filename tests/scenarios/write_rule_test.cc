@@ -183,6 +183,30 @@ TEST_CASE("write rules: merged copies would show a SET that an INCR then passes 
   });
 }
 
+// C has missed the deletion, and answers before its repair. A answers after the purge.
+TEST_CASE("write rules: an INCR would count on from a value whose deletion was purged") {
+  check_needed(Rule::kAskAfterAbsent, {"1", "8"}, [](WriteStory& story) {
+    story.prepare("k", "7");
+    story.run_without({kC}, kX, delete_request("k"));
+    story.crash(kX);
+    story.run_for(seconds(30));  // it is old enough
+    story.hold_all(kY, {kA, kB});
+    const auto late = story.begin(kY, incr_request("k"));
+    story.run_for(milliseconds(300));
+    const uint32_t partition = story.newest_view()->partition_of("k");
+    const auto is_purged = [&] {
+      return story.node(kA).metrics().purged_records > 0 &&
+             story.node(kB).metrics().purged_records > 0;
+    };
+    for (int pass = 0; pass < 40 && !is_purged(); ++pass) {
+      story.call(kA, node::RepairRequest{partition});
+      story.run_for(milliseconds(100));
+    }
+    REQUIRE(is_purged());
+    return Answers{story.finish(kY, late)};
+  });
+}
+
 TEST_CASE("write rules: a renewal that one owner has would bring back what was found expired") {
   check_needed(Rule::kEndIsWritten, {"(nothing), (nothing)", "(nothing), v"},
                [](WriteStory& story) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "tests/sim/calls.h"
 #include "tests/sim/lifetimes.h"
 #include "tests/sim/wall_clock.h"
 
@@ -28,13 +27,17 @@ constexpr const char* kLockScript =
     "return redis.call('HDEL', KEYS[1], 'owner') - 2 end "
     "return cjson.encode({redis.call('HINCRBY', KEYS[1], 'fence', 1)})";
 
+constexpr const char* kUnlockScript =
+    "return redis.pcall('GET', KEYS[1]) == ARGV[1] and redis.call('DEL', KEYS[1])";
+
 // They meet each other's types, too.
 Step collection_step(const std::string& key, const std::string& value, uint64_t dice) {
   if (dice < 20) return call_step({"DEL", key});
   if (dice < 40) return script_step(kLockScript, {key}, {value});
   if (dice < 55) return call_step({"RPUSH", key, value});
   if (dice < 65) return call_step({"LPOP", key});
-  if (dice < 72) return call_step({"LRANGE", key, "0", "-1"});
+  if (dice < 69) return call_step({"LRANGE", key, "0", "-1"});
+  if (dice < 72) return call_step({"HSET", key, "field", value});
   if (dice < 80) return call_step({"ZINCRBY", key, "1", "member"});
   return dice < 90 ? call_step({"SADD", key, value}) : call_step({"SPOP", key});
 }
@@ -86,10 +89,8 @@ void AtomicWorkload::read_all(size_t i) {
   }
 }
 
-// Counters hold numbers.
-std::string AtomicWorkload::new_value(Kind kind) {
-  const std::string number = std::to_string(++values_ * 1000);
-  return kind == kCounter ? number : "v" + number;
+std::string AtomicWorkload::new_value() {
+  return std::to_string(++values_ * 1000);
 }
 
 AtomicWorkload::Ask AtomicWorkload::read(const Key& key) {
@@ -110,11 +111,11 @@ AtomicWorkload::Ask AtomicWorkload::write(const Key& key) {
     *ask.command.add_steps() = call_step({"DEL", key.name});
     return ask;
   }
-  const std::string value = new_value(key.kind);
+  const std::string value = new_value();
   Ask ask{.request = put_request(key.name, value)};
   Step& set = add(ask.command, Step::SET);
   set.set_value(value);
-  if (key.kind == kLock && random_.coin()) {
+  if (random_.chance(key.kind == kLock ? 500'000 : 100'000)) {
     set.set_expires_at_ms(new_expiry());
     std::get<node::PutRequest>(ask.request).expires_at_ms = set.expires_at_ms();
   }
@@ -126,8 +127,7 @@ AtomicWorkload::Ask AtomicWorkload::change(const Key& key) {
   if (key.history.size() % 16 == 15) request.level = {node::Level::kAll};
   add_steps(key, request.command);
   Ask ask{.command = request.command};
-  // The version stays when the value expires.
-  if (key.changed != 0 && key.value.expires_at_ms() == 0 && random_.chance(100'000)) {
+  if (key.changed != 0 && random_.chance(100'000)) {
     request.command.set_is_watched(true);
     request.command.set_watched_hlc(key.changed);
     request.command.set_had_value(key.value.existed());
@@ -141,41 +141,54 @@ AtomicWorkload::Ask AtomicWorkload::change(const Key& key) {
   return ask;
 }
 
+Words AtomicWorkload::lifetime_words(const std::string& key) {
+  static constexpr std::array<const char*, 4> kConditions = {"NX", "XX", "GT", "LT"};
+  const std::string at = std::to_string(new_expiry());
+  switch (random_.below(8)) {
+    case 0:
+      return {"PERSIST", key};
+    case 1:
+      return {"SET", key, new_value(), "KEEPTTL"};
+    case 2:
+      return {"GETEX", key, "PXAT", at};
+    case 3:
+      return {"PEXPIRETIME", key};
+    case 4:
+      return {"PEXPIREAT", key, at};
+    default:
+      return {"PEXPIREAT", key, at, kConditions[random_.below(kConditions.size())]};
+  }
+}
+
 void AtomicWorkload::add_steps(const Key& key, pb::AtomicCommand& command) {
+  const auto call = [&](const Words& words) { *command.add_steps() = call_step(words); };
+  const std::string& name = key.name;
+  const std::string& seen = key.value.value();
+  const uint64_t common = random_.below(100);
+  if (common < 8) return call({"SET", name, new_value(), "IFEQ", seen});
+  if (common < 12) return call({"GETSET", name, new_value()});
+  if (common < 14) return call({"GETDEL", name});
+  if (common < 30) return call(lifetime_words(name));
   const uint64_t dice = random_.below(100);
-  const auto if_unchanged = [&](Step& step) {
-    step.set_condition(Step::EQUAL);
-    step.set_expected(key.value.value());
-  };
-  if (dice < 10) {  // compare and set
-    Step& set = add(command, Step::SET);
-    set.set_value(new_value(key.kind));
-    return if_unchanged(set);
-  }
-  if (dice < 15) {  // GETSET
-    Step& set = add(command, Step::SET);
-    set.set_value(new_value(key.kind));
-    return set.set_wants_value(true);
-  }
-  switch (key.kind) {
+  switch (common < 45 ? static_cast<Kind>(random_.below(kKinds)) : key.kind) {
     case kCounter:
-      add(command, Step::ADD).set_number(1);
-      if (dice < 25) add(command, Step::GET);
-      if (dice < 20) add(command, Step::ADD).set_number(10);
-      break;
-    case kLock: {
-      if (dice < 40) return if_unchanged(add(command, Step::DELETE));
-      Step& set = add(command, Step::SET);
-      set.set_condition(dice < 55 ? Step::PRESENT : Step::ABSENT);  // renewed, or taken
-      set.set_value(new_value(key.kind));
-      if (dice < 90) set.set_expires_at_ms(new_expiry());
-      break;
-    }
+      call({"INCR", name});
+      if (dice < 15) call({"GET", name});
+      if (dice < 8) call({"INCRBY", name, "10"});
+      return;
+    case kLock:
+      if (dice < 30) {
+        *command.add_steps() = script_step(kUnlockScript, {name}, {seen});
+        return;
+      }
+      if (dice >= 90) return call({"SETNX", name, new_value()});
+      return call({"SET", name, new_value(), dice < 45 ? "XX" : "NX", "PXAT",
+                   std::to_string(new_expiry())});
     case kCollection:
-      *command.add_steps() = collection_step(key.name, new_value(key.kind), dice);
-      break;
+      *command.add_steps() = collection_step(name, new_value(), dice);
+      return;
     case kText:
-      add(command, Step::APPEND).set_value(std::string(1, static_cast<char>('a' + dice % 26)));
+      call({"APPEND", name, std::string(1, static_cast<char>('a' + dice % 26))});
   }
 }
 
@@ -237,7 +250,7 @@ void AtomicWorkload::hear_error(Key& key, LinearHistory::Id id, const node::Erro
   if (error.code == node::ErrorReply::kUnavailable) return key.history.refuse(id);
   if (error.code == node::ErrorReply::kTimeout) return;
   cluster_.verdict().fail(Outcome::kWrong,
-                          "atomic key " + key.name + ": a command was refused: " + error.message);
+                          "key " + key.name + ": a command was refused: " + error.message);
 }
 
 void AtomicWorkload::check() {
@@ -247,8 +260,7 @@ void AtomicWorkload::check() {
     ++figures_.keys;
     figures_.too_hard += finding.is_too_hard;
     if (finding.violation.empty()) continue;
-    return cluster_.verdict().fail(Outcome::kWrong,
-                                   "atomic key " + key.name + ": " + finding.violation);
+    return cluster_.verdict().fail(Outcome::kWrong, "key " + key.name + ": " + finding.violation);
   }
 }
 

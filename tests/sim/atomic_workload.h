@@ -1,8 +1,6 @@
-// AtomicWorkload: clients of atomic keys, beside those of plain ones: of a counter, a lock, a
-// text and a collection at a time, each for some hundred commands before a new one takes its place.
-// Every command goes through a random daemon. Blind writes, deletions and reads meet them on the
-// same keys. What clients hear is kept in a LinearHistory for each key. Driven by the cluster's
-// event queue.
+// AtomicWorkload: clients that send every kind of command to the same few keys, each key for some
+// hundred commands before a new one takes its place. Every command goes through a random daemon.
+// What clients hear is kept in a LinearHistory for each key. Driven by the cluster's event queue.
 #pragma once
 
 #include <array>
@@ -12,6 +10,7 @@
 #include <vector>
 
 #include "daemon/node/base/request.h"
+#include "tests/sim/calls.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/linear_history.h"
 #include "tests/sim/random.h"
@@ -47,6 +46,7 @@ class AtomicWorkload {
   const AtomicFigures& figures() const { return figures_; }
 
  private:
+  // What most commands of a key take it for.
   enum Kind : uint8_t { kCounter, kLock, kText, kCollection };
   static constexpr size_t kKinds = 4;
 
@@ -71,13 +71,14 @@ class AtomicWorkload {
   void think();
   void act();
   void replace(Kind kind);
-  std::string new_value(Kind kind);
+  std::string new_value();
   int64_t new_expiry();
 
   static Ask read(const Key& key);
   Ask write(const Key& key);
   Ask change(const Key& key);
   void add_steps(const Key& key, pb::AtomicCommand& command);
+  Words lifetime_words(const std::string& key);
   void send(size_t i, Key& key, Ask ask, bool thinks);
   void hear(Key& key, LinearHistory::Id id, const Ask& ask, const node::Reply& reply);
   void hear_error(Key& key, LinearHistory::Id id, const node::ErrorReply& error);

@@ -90,8 +90,9 @@ void Disk::submit(storage::StorageRequest request) {
     }
   }
   if (const storage::Lane lane = storage::lane_of(request);
-      lane == storage::Lane::kScans || lane == storage::Lane::kJobs) {
-    queue_.after(latency(config_.read_min, config_.read_max),
+      lane == storage::Lane::kScans || lane >= storage::Lane::kJobs) {
+    const Duration more = lane == storage::Lane::kScripts ? config_.script_time : Duration();
+    queue_.after(latency(config_.read_min, config_.read_max) + more,
                  [this, life = life_, scan = std::move(request)] {
                    if (life != life_) return;
                    std::vector<storage::StorageResult> results;

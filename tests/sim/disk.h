@@ -22,6 +22,7 @@ namespace torc::sim {
 struct DiskConfig {
   Duration read_min = std::chrono::microseconds(10);
   Duration read_max = std::chrono::microseconds(300);
+  Duration script_time{};  // beside that of a read
   Duration sync_min = std::chrono::microseconds(100);
   Duration sync_max = std::chrono::microseconds(2000);
   uint32_t slowdown = 1;          // multiplies every latency

@@ -1,4 +1,4 @@
-// LinearHistory: what clients of one atomic key asked and were told, and whether that is
+// LinearHistory: what clients of one key asked and were told, and whether that is
 // linearizable: whether each command can have taken effect at one moment between its call and its
 // answer, on the state that all before it had left. What a command does is node::apply(). Pure.
 #pragma once

@@ -1,4 +1,4 @@
-// LinearSearch: looks for an order in which the commands of an atomic key can have taken effect.
+// LinearSearch: looks for an order in which the commands of a key can have taken effect.
 // It goes from answer to answer; a command takes effect as late as possible, when it is answered or
 // before another one whose answer shows its effect. What was tried in vain is remembered. (G. Lowe:
 // Testing for linearizability, 2017; just-in-time linearization.) Pure; used by LinearHistory.

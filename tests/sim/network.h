@@ -47,7 +47,7 @@ struct NetworkConfig {
   Duration stream_delay{};                                     // which datagrams do not have
   std::optional<node::Channel> dead_stream{};  // it loses every message, as with a wrong MTU
   std::optional<std::pair<size_t, size_t>> dead_link{};  // but only from the first to the second
-  bool relays_twins = true;                              // older versions do not
+  bool relays_twins = true;                              // else what they relay is lost
 };
 
 struct NetworkFigures {

@@ -17,7 +17,8 @@ constexpr std::array<const char*, node::kRules> kRuleNames = {
     "snapshot-in-order", "merge-sources", "session-fence", "synced-adoption", "empty-receiver",
     "tell-purged", "close-first", "equal-garbage", "fence-repairs", "blind-asks", "promise-stores",
     "promise-blind", "read-agreed", "store-unless-agreed", "find-in-log", "find-base",
-    "unknown-after-set", "floor", "repair-from-majority", "settle-merged", "end-is-written",
+    "unknown-after-set", "floor", "repair-from-majority", "settle-merged", "ask-after-absent",
+    "end-is-written",
     "renew-in-time", "prefer-bytes", "lock-blocks-writes", "read-asks-decision", "abort-first",
     "own-lock-only", "keep-decision", "lock-holds-expiry"};
 // clang-format on
@@ -51,7 +52,7 @@ bool check_rules(unsigned jobs, uint64_t seeds_max) {
   for (size_t i = 0; i < kRuleNames.size(); ++i) {
     const auto rule = static_cast<node::Rule>(i);
     options.rules = node::RuleSet::all_but(rule);
-    // The rules of purging need no move to be broken, but luck; those of atomic keys need clients.
+    // The rules of purging need no move to be broken, but luck; those of writes need --atomic.
     const bool is_atomic = rule > node::Rule::kFenceRepairs && rule != node::Rule::kPreferBytes;
     const bool is_purge = rule > node::Rule::kTellPurged && !is_atomic;
     const bool moves = !is_purge && !is_atomic;

@@ -153,7 +153,8 @@ int main(int argc, char** argv) {
   app.add_flag("--restless", flags.restless, "more changes, and more requests for fewer keys");
   app.add_flag("--lasting-cuts", flags.lasting_cuts, "some links stay cut while clients work");
   app.add_flag("--causal", flags.causal, "clients of causal keys in every run, not in every fifth");
-  app.add_flag("--atomic", flags.atomic, "clients of atomic keys in every run, likewise");
+  app.add_flag("--atomic", flags.atomic,
+               "clients with every kind of command in every run, likewise");
   app.add_flag("--transactions", flags.transactions, "transactions over several keys, likewise");
   app.add_option("--without", flags.without, "switch off one rule of moving data");
   app.add_flag("--rules", flags.rules,

@@ -29,7 +29,7 @@ struct SimulationOptions {
   bool lasting_cuts = false;
   // Some clients use causal keys, which they do in every fifth run anyway.
   bool causal = false;
-  // Some use atomic keys, likewise.
+  // Some send every kind of command, likewise.
   bool atomic = false;
   // Some run transactions over several keys, likewise.
   bool transactions = false;

@@ -72,15 +72,23 @@ std::expected<ClusterView::Table, std::string> ClusterView::decode(
     ids.push_back(member->second);
   }
 
-  std::vector<NodeId> owners(size_t{ring->partitions()} * ring->replication());
+  std::vector<uint16_t> row_of;
+  std::vector<Table::Row> rows;
+  std::vector<NodeId> owners;
+  std::map<std::vector<placement::MemberIndex>, uint16_t> numbers;
   for (uint32_t partition = 0; partition < ring->partitions(); ++partition) {
     if (ring->changed_at(partition) > topology.epoch()) {
       return std::unexpected("the ring knows a change of a later epoch");
     }
-    size_t at = size_t{partition} * ring->replication();
-    for (const placement::MemberIndex index : ring->owners(partition)) owners[at++] = ids[index];
+    const auto row = ring->owners(partition);
+    const auto [known, is_new] =
+        numbers.try_emplace({row.begin(), row.end()}, static_cast<uint16_t>(rows.size()));
+    row_of.push_back(known->second);
+    if (!is_new) continue;
+    rows.push_back({static_cast<uint32_t>(owners.size()), static_cast<uint32_t>(row.size())});
+    for (const placement::MemberIndex index : row) owners.push_back(ids[index]);
   }
-  return Table{*std::move(ring), std::move(owners)};
+  return Table{*std::move(ring), std::move(row_of), std::move(rows), std::move(owners)};
 }
 
 ClusterView::ClusterView(std::shared_ptr<const membership::Topology> topology, Table source)

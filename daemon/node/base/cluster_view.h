@@ -92,11 +92,18 @@ class ClusterView {
  private:
   struct Table {
     placement::RingSnapshot table;
-    std::vector<NodeId> owners;  // partitions x replication
+    // Each list of owners stands once, so that a small cluster's stay in the processor's cache.
+    struct Row {
+      uint32_t begin;
+      uint32_t size;
+    };
+    std::vector<uint16_t> row_of;  // by partition
+    std::vector<Row> rows;
+    std::vector<NodeId> owners;
 
     std::span<const NodeId> row(uint32_t partition) const {
-      return {owners.data() + size_t{partition} * table.replication(),
-              table.owners(partition).size()};
+      const Row& found = rows[row_of[partition]];
+      return {owners.data() + found.begin, found.size};
     }
   };
   // The members a table may name: one whose name is taken over is in the old table only.

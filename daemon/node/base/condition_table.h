@@ -141,7 +141,7 @@ struct SymptomRow {
 inline constexpr const char* kStrayWords =
     "alone, and has met another cluster: is this the right data directory?";
 inline constexpr const char* kNoClocksWords =
-    "this daemon hears the clocks of too few members, so lifetimes and atomic commands can fail: "
+    "this daemon hears the clocks of too few members, so lifetimes and transactions can fail: "
     "are they down, is UDP blocked on the peer port, or does this machine stall?";
 inline constexpr const char* kClocksDifferWords =
     "the clocks that this daemon hears leave the time too uncertain, so no lifetime can begin: "

@@ -6,12 +6,13 @@
 
 namespace torc::node {
 
-Jobs::Id Jobs::run(std::function<void()> job, std::function<void(bool)> then) {
+Jobs::Id Jobs::run(bool has_script, std::function<void()> job, std::function<void(bool)> then) {
   const auto is_wanted = std::make_shared<std::atomic<bool>>(true);
   waiting_.emplace(++last_id_, Waiting{is_wanted, std::move(then)});
-  runtime_.submit(*this, last_id_, storage::RunJob{[is_wanted, job = std::move(job)] {
+  const auto unless_cancelled = [is_wanted, job = std::move(job)] {
     if (*is_wanted) job();
-  }});
+  };
+  runtime_.submit(*this, last_id_, storage::RunJob{unless_cancelled, has_script});
   return last_id_;
 }
 

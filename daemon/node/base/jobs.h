@@ -21,8 +21,8 @@ class Jobs final : public Part {
   explicit Jobs(Runtime& runtime) : runtime_(runtime) {}
 
   // `job` must own all that it touches. `then` follows on this thread, and is told whether the job
-  // has run: the queue may be full.
-  Id run(std::function<void()> job, std::function<void(bool has_run)> then);
+  // has run: the queue may be full. Scripts have a thread of their own.
+  Id run(bool has_script, std::function<void()> job, std::function<void(bool has_run)> then);
   // `then` is not called, nor the job if it has not begun. Harmless after the end.
   void cancel(Id id);
 

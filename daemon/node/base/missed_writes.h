@@ -17,6 +17,8 @@ class MissedWrites {
   virtual void missed(NodeId owner, const std::string& key) = 0;
   // Some owners have not answered yet; if their streams break, they may miss it.
   virtual void unanswered(uint32_t partition) = 0;
+  // A majority has missed this weak write, and has put an older value in its place here.
+  virtual void undone(uint32_t partition, const std::string& key, const std::string& record) = 0;
 };
 
 }  // namespace torc::node

@@ -35,6 +35,7 @@ enum class Rule : uint8_t {
   kFloor,               // an owner acts as if it had promised the highest that it has forgotten
   kRepairFromMajority,  // a repair passes promises only with a record that a majority holds
   kSettleMerged,        // a copy from several sources counts once their differences are settled
+  kAskAfterAbsent,      // a record counts against an owner that has none if it was read later
   kEndIsWritten,        // a value counts as expired once that is stored, or no renewal can be
   kRenewInTime,         // an owner takes no renewal of a value that is past there for ever
   // Of garbage (storage/garbage.h):
@@ -47,7 +48,7 @@ enum class Rule : uint8_t {
   kKeepDecision,      // a decision stays until all its locks are gone
   kLockHoldsExpiry,   // a locked key does not expire
 };
-constexpr uint8_t kRules = 35;
+constexpr uint8_t kRules = 36;
 
 class RuleSet {
  public:

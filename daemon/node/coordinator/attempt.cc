@@ -23,13 +23,18 @@ void Attempt::add(Command&& command, Mode mode) {
 }
 
 void Attempt::begin() {
-  level_ = commands_.front().level();
-  taken_ = 1;
-  tries_ = 0;
-  began_ = now();
-  extended_until_ = {};
-  must_read_ = false;
-  start_round();
+  // Commands that end at once are followed by this loop, not by recursion.
+  if (std::exchange(is_beginning_, true)) return;
+  do {
+    level_ = commands_.front().level();
+    taken_ = 1;
+    tries_ = 0;
+    began_ = now();
+    extended_until_ = {};
+    must_read_ = false;
+    start_round();
+  } while (is_idle() && !commands_.empty());
+  is_beginning_ = false;
 }
 
 void Attempt::take_more() {
@@ -49,6 +54,7 @@ void Attempt::start_round() {
   wake_after(kRetrySoon);
   take_more();
   early_ = taken_;
+  were_absent_ = 0;
   if (!has_enough_owners() || (mode_ != Mode::kRead && !take_ballot())) return;
   const auto commands = std::span(commands_).first(taken_);
   const bool is_blind = !must_read_ && sent_.empty() && are_all_blind();
@@ -197,7 +203,8 @@ void Attempt::on_wake() {
   retry_delay_ = std::min(2 * retry_delay_, kResendAfter);
   if (renewed_at_ != Instant()) hold_locks();
   if (stage_ == Stage::kRunning) return;
-  if (round_.refused != 0 && moving == 0 && !is_enough(round_.answered)) return retry();
+  if (round_.refused != 0 && moving == 0 && !is_enough(round_.answered))
+    return is_store_hopeful() ? wake_after(kRetrySoon) : retry();
 
   const bool is_asking = stage_ == Stage::kAsking;
   const bool was_late = std::exchange(is_late_, true);
@@ -272,6 +279,7 @@ void Attempt::deliver(std::vector<Outcome>& outcomes) {
 }
 
 void Attempt::deliver(Command& command, Outcome&& outcome) {
+  if (command.is_answered) return;
   if (!outcome.lock.empty()) {
     // The key is still needed for the release.
     return context_.locked.push_back({command, std::move(outcome)});
@@ -304,17 +312,17 @@ void Attempt::go_on_with_ballot() {
 }
 
 void Attempt::fail(const ErrorReply& error) {
-  const bool may_count = !sent_.empty();
-  if (may_count && stage_ == Stage::kStoring && (round_.answered != 0 || round_.full == 0))
+  if (!sent_.empty() && stage_ == Stage::kStoring && (round_.answered != 0 || round_.full == 0))
     note_missed();
-  for (size_t i = 0; i < taken_; ++i) {
-    const bool is_unknown = may_count && error.code != ErrorReply::kDiskFull &&
-                            commands_[i].as<GetRequest>() == nullptr;
-    deliver(commands_[i],
-            {is_unknown ? ErrorReply{ErrorReply::kTimeout, "outcome unknown: " + error.message}
-                        : error});
-  }
+  for (Command& command : std::span(commands_).first(taken_))
+    deliver(command, {failure_of(command, error)});
   end(taken_);
+}
+
+ErrorReply Attempt::failure_of(const Command& command, const ErrorReply& error) const {
+  if (sent_.empty() || error.code == ErrorReply::kDiskFull || command.as<GetRequest>() != nullptr)
+    return error;
+  return {ErrorReply::kTimeout, "outcome unknown: " + error.message};
 }
 
 void Attempt::end(size_t count) {
@@ -348,15 +356,28 @@ bool Attempt::drop_overdue() {
   commands_.erase(overdue, commands_.end());
   const auto taken = std::span(commands_).first(taken_);
   if (now() < extended_until_ || std::ranges::all_of(taken, is_in_time)) return true;
-  if (!sent_.empty()) {
-    fail(overdue_error(commands_.front()));
+  if (!sent_.empty() && std::ranges::none_of(taken, is_in_time)) {
+    fail(overdue_error(taken.back()));
     return false;
   }
+  // The round goes on for the others. If it began anew, the next deadline could end it again.
+  for (Command& command : taken) {
+    if (is_in_time(command)) continue;
+    deliver(command, {failure_of(command, overdue_error(command))});
+    command.is_answered = true;
+  }
+  if (!sent_.empty()) return true;
+  early_ -= std::ranges::count_if(taken.first(std::min(early_, taken_)), &Command::is_answered);
   const auto late = std::stable_partition(taken.begin(), taken.end(), std::not_fn(is_in_time));
-  for (Command& command : std::span(taken.begin(), late))
-    deliver(command, {overdue_error(command)});
-  end(static_cast<size_t>(late - taken.begin()));
-  return false;
+  const auto count = static_cast<size_t>(late - taken.begin());
+  if (early_ == 0 || count == taken_ || stage_ != Stage::kAsking) {
+    end(count);
+    return false;
+  }
+  context_.commands -= count;
+  taken_ -= count;
+  commands_.erase(commands_.begin(), commands_.begin() + static_cast<std::ptrdiff_t>(count));
+  return true;
 }
 
 ErrorReply Attempt::overdue_error(const Command& command) const {
@@ -385,8 +406,9 @@ ErrorReply Attempt::overdue_error(const Command& command) const {
 
 void Attempt::wake_after(Duration delay) {
   wake_at_ = now() + delay;
-  if (const Instant deadline = commands_.front().deadline; deadline > now())
-    wake_at_ = std::min(wake_at_, deadline);
+  const auto open = std::ranges::find(commands_, false, &Command::is_answered);
+  if (open != commands_.end() && open->deadline > now())
+    wake_at_ = std::min(wake_at_, open->deadline);
 }
 
 Duration Attempt::usual(Duration Link::* limit, ReplicaSet owners) const {

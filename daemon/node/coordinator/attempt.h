@@ -131,6 +131,8 @@ class Attempt {
 
   // ---- Run
   RunFacts facts() const;
+  // A key has two lines at each daemon, by the level.
+  NodeId writer() const { return {context_.cluster.self.value ^ uint64_t{level_ != Level()}}; }
   // False: it has ended, since nobody can tell whether an earlier store counts.
   bool look_up_sent(const storage::RecordView& base);
   void run(const Copy& base, const RunFacts& facts);
@@ -141,6 +143,7 @@ class Attempt {
   void begin_storing(Verb verb, uint64_t time, ReplicaSet owners);
   void store(ReplicaSet owners);
   void advance_storing();
+  bool is_store_hopeful() const;
   bool leaves_to_stand_ins();
   void note_missed();
 
@@ -150,6 +153,7 @@ class Attempt {
   void end_heal(ReplicaSet equal);
   void go_on_with_ballot();
   void fail(const ErrorReply& error);
+  ErrorReply failure_of(const Command& command, const ErrorReply& error) const;
   // Removes the first commands, and begins with the others.
   void end(size_t count);
   // False: it has ended, or begun anew.
@@ -167,6 +171,7 @@ class Attempt {
   Runtime& runtime_;
   const uint32_t slot_;
   Stage stage_ = Stage::kIdle;
+  bool is_beginning_ = false;
   Mode mode_ = Mode::kRead;
   Level level_{};
   std::vector<Command> commands_;
@@ -197,6 +202,7 @@ class Attempt {
   size_t room_ = 0;  // for a record
   Permit permit_;
   Copies copies_;
+  ReplicaSet were_absent_ = 0;  // had no record in an earlier round of this ballot
   // Of the owners that have answered:
   uint64_t closed_lowest_ = 0;
   uint64_t closed_highest_ = 0;

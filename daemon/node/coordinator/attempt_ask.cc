@@ -11,6 +11,7 @@ namespace {
 using storage::Wanted;
 
 constexpr Duration kTimerMin = std::chrono::milliseconds(2);
+constexpr Duration kFirstLeaseMax = std::chrono::milliseconds(100);
 
 uint16_t lease_ms_of(Duration lease) {
   return static_cast<uint16_t>(std::min(lease, kLeaseMax) / std::chrono::milliseconds(1));
@@ -48,9 +49,11 @@ void Attempt::ask(ReplicaSet owners) {
     const Duration cycle = usual(&Link::read_limit, owners) + usual(&Link::store_limit, owners);
     head.verb = Verb::kAsk;
     head.time = ballot_.hlc;
-    head.lease_ms = lease_ms_of(renewed_at_ != Instant() ? kLeaseMax
-                                                         : std::max(4 * cycle, kLeaseMin) *
-                                                               (1 << std::min(tries_ / 2, 6u)));
+    // A daemon that stalls takes its own pauses for slow rounds.
+    const Duration lease =
+        std::clamp(4 * cycle, kLeaseMin, tries_ == 0 ? kFirstLeaseMax : kLeaseMax);
+    head.lease_ms =
+        lease_ms_of(renewed_at_ != Instant() ? kLeaseMax : lease * (1 << std::min(tries_ / 2, 6u)));
     head.may_retry = are_all_blind() ? 0 : 1;
     locked_ |= owners;
   }
@@ -180,6 +183,13 @@ void Attempt::conclude_ask() {
   RunFacts known = facts();
   if (wanted_ == Wanted::kIfTyped) return run({}, known);
   const Copy& base = copies_.newest(round_.compared(), runtime_.keeps(Rule::kPreferBytes));
+  // Since this record was read, its deletion may have reached all owners and been purged.
+  if (const ReplicaSet absent = copies_.absent() & round_.compared();
+      base.bytes != 0 && (absent & ~were_absent_) != 0 && !quorum_.is_met_by(base.holders) &&
+      runtime_.keeps(Rule::kAskAfterAbsent)) {
+    were_absent_ |= absent;
+    return ask_first(wanted_);
+  }
   const storage::RecordView record = base.view();
   // A weak write has passed the promises.
   if (const uint64_t newest = storage::newest_hlc(record); newest >= ballot_.hlc) {

@@ -3,8 +3,9 @@
 #include <memory>
 #include <utility>
 
+#include "daemon/node/base/key_log.h"
 #include "daemon/node/coordinator/attempt.h"
-#include "daemon/node/coordinator/key_log.h"
+#include "daemon/node/values/steps.h"
 
 namespace torc::node {
 
@@ -19,7 +20,9 @@ RunFacts Attempt::facts() const {
   if (!now_ms && has_read && time_lowest_ != UINT64_MAX) now_ms = time_lowest_;
   return {
       .ballot = ballot_,
+      .writer = writer(),
       .is_blind = mode_ != Mode::kRead && wanted_ == Wanted::kIfTyped,
+      .is_weak = mode_ == Mode::kWeak,
       .may_stop_early = sent_.empty(),
       .may_be_out = commands_.front().id >> 32 == kInnerConnection && context_.cluster.may_be_out(),
       .purged = has_read ? closed_highest_ : 0,
@@ -35,7 +38,7 @@ bool Attempt::look_up_sent(const storage::RecordView& base) {
   if (sent_.empty()) return true;
   const KeyLog log = KeyLog::of(base, closed_highest_);
   const uint64_t first = sent_.front().ballot;
-  const uint64_t own = log.last_of(context_.cluster.self);
+  const uint64_t own = log.last_of(writer());
   const auto found = std::ranges::find(sent_, own, &Sent::ballot);
   if (found != sent_.end()) {
     if (runtime_.keeps(Rule::kFindInLog)) outcomes_ = &found->outcomes;
@@ -65,14 +68,21 @@ void Attempt::run_elsewhere(std::span<const Command> commands, const Copy& base,
   stage_ = Stage::kRunning;
   hold_locks();
   const auto done = std::make_shared<Run>();
-  job_ = runtime_.jobs.run([done, own = std::vector(commands.begin(), commands.end()), base,
-                            facts] { *done = run_commands(own, base, facts); },
-                           [this, done](bool has_run) {
-                             job_ = 0;
-                             stage_ = Stage::kAsking;
-                             if (has_run) on_run(std::move(*done));
-                             context_.on_changed(slot_);
-                           });
+  const bool runs_script = std::ranges::any_of(commands, [](const Command& command) {
+    const auto* const atomic = command.as<AtomicRequest>();
+    return atomic != nullptr && has_script(atomic->command);
+  });
+  job_ = runtime_.jobs.run(
+      runs_script,
+      [done, own = std::vector(commands.begin(), commands.end()), base, facts] {
+        *done = run_commands(own, base, facts);
+      },
+      [this, done](bool has_run) {
+        job_ = 0;
+        stage_ = Stage::kAsking;
+        if (has_run) on_run(std::move(*done));
+        context_.on_changed(slot_);
+      });
 }
 
 void Attempt::on_run(Run run) {
@@ -142,6 +152,16 @@ void Attempt::advance_storing() {
                  "too few replicas have room on their disks: " + round_.who_answered()});
   }
   fail({ErrorReply::kTimeout, round_.who_answered() + "; torc status tells if a store is damaged"});
+}
+
+// The store has ended the locks, so to wait for a slow sync holds up nobody.
+bool Attempt::is_store_hopeful() const {
+  if (stage_ != Stage::kStoring || now() - sent_at_ >= kResendAfter) return false;
+  ReplicaSet hopeful = round_.answered;
+  for_each_of(round_.awaited(), [&](uint32_t owner) {
+    if (now() - round_.link(owner).heard_at < kRetrySoon) hopeful |= 1u << owner;
+  });
+  return quorum_.is_met_by(hopeful);
 }
 
 // What a stand-in keeps can come back after a deletion, so none is asked without need.

@@ -27,6 +27,7 @@ struct Command {
   // later, so for a read the value under that counts. The second will never commit, and goes.
   std::string met_lock{};
   std::string aborted_lock{};
+  bool is_answered = false;  // with a timeout; it stays, since a store of it may yet count
 
   template <typename Kind>
   const Kind* as() const {
@@ -40,6 +41,13 @@ struct Command {
         [](const auto& asked) {
           if constexpr (requires { asked.level; }) return asked.level;
           return Level();
+        },
+        request);
+  }
+  void set_level(Level level) {
+    std::visit(
+        [level](auto& asked) {
+          if constexpr (requires { asked.level; }) asked.level = level;
         },
         request);
   }

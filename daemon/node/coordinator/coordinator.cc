@@ -37,13 +37,7 @@ Coordinator::Coordinator(Runtime& runtime, const ClusterState& cluster, const Ti
 void Coordinator::run(Command&& command) {
   if (command.deadline == Instant())
     command.deadline = runtime_.now.at + request_timeout(*cluster_.view);
-  std::visit(
-      [](auto& request) {
-        if constexpr (requires { request.level; }) {
-          if (request.level.kind == Level::kLinear) request.level = {};
-        }
-      },
-      command.request);
+  if (command.level().kind == Level::kLinear) command.set_level({});
   if (auto* const heal = std::get_if<HealRequest>(&command.request)) {
     // They serve no reads, for as long as it takes an operator to decide.
     for (const NodeId doubtful : health_.doubtful_members) {
@@ -85,8 +79,9 @@ void Coordinator::add(Command&& command, Mode mode) {
     slot = take_slot();
   } else {
     // One that waits for more than a majority must not hold up the others.
-    const uint64_t line = KeyHash()(command.key()) << 2 | 2 |
-                          uint64_t{exceeds_majority(command.level(), *cluster_.view)};
+    const bool is_strict = exceeds_majority(command.level(), *cluster_.view);
+    if (!is_strict) command.set_level({});
+    const uint64_t line = KeyHash()(command.key()) << 2 | 2 | uint64_t{is_strict};
     const auto [at, is_new] = lines_.try_emplace(line);
     const bool joins = !is_new && attempts_[at->second].key() == command.key();
     slot = joins ? at->second : take_slot();

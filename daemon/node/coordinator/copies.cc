@@ -26,6 +26,11 @@ bool Copies::add(uint32_t owner, std::string_view record, size_t bytes) {
   return true;
 }
 
+ReplicaSet Copies::absent() const {
+  const auto found = std::ranges::find(copies_, 0u, &Copy::bytes);
+  return found != copies_.end() ? found->holders : 0;
+}
+
 Copy* Copies::held_by(const Quorum& quorum) {
   const auto held = std::ranges::find_if(
       copies_, [&](const Copy& copy) { return quorum.is_met_by(copy.holders); });
@@ -49,8 +54,8 @@ Copy& Copies::newest(ReplicaSet owners, bool prefers_bytes) {
     if (copy.view() == joined) return copy;
   }
   joined_ = {.record = storage::encode(joined), .sources = winner->holders};
-  joined_.bytes = joined_.record.size() + winner->bytes - winner->record.size();
-  return joined_;
+  joined_->bytes = joined_->record.size() + winner->bytes - winner->record.size();
+  return *joined_;
 }
 
 }  // namespace torc::node

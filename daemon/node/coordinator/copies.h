@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,9 +26,15 @@ struct Copy {
 
 class Copies {
  public:
-  void clear() { copies_.clear(); }
+  void clear() {
+    copies_.clear();
+    joined_.reset();
+  }
   // False: it is malformed.
   bool add(uint32_t owner, std::string_view record, size_t bytes);
+
+  // Those that have no record.
+  ReplicaSet absent() const;
 
   // Both are valid until the next call.
   // Null if the quorum holds none.
@@ -37,7 +44,7 @@ class Copies {
 
  private:
   std::vector<Copy> copies_;
-  Copy joined_;  // of records of an older format, which no owner may hold
+  std::optional<Copy> joined_;  // of records of an older format, which no owner may hold
 };
 
 }  // namespace torc::node

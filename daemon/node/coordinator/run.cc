@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "daemon/node/base/key_log.h"
 #include "daemon/node/coordinator/causal_context.h"
 #include "daemon/node/coordinator/causal_write.h"
-#include "daemon/node/coordinator/key_log.h"
 #include "daemon/node/time/expiry_clock.h"
 #include "daemon/node/values/decision.h"
 #include "daemon/node/values/steps.h"
@@ -83,7 +83,9 @@ class Draft {
     if (!facts_.ballot || (!run_.has_effect && !must_store_)) return;
     if (!has_value_) run_.need = Run::Need::kValue;
     if (run_.need != Run::Need::kNothing) return;
-    const std::string log = facts_.is_blind ? "" : log_.encode(facts_.ballot, run_.has_effect);
+    const std::string log = !facts_.is_blind
+                                ? log_.encode({facts_.ballot.hlc, facts_.writer}, run_.has_effect)
+                                : std::string(facts_.is_weak ? kWeakLog : "");
     record_.version = facts_.ballot;
     record_.log = log;
     run_.record = storage::encode(record_);
@@ -198,8 +200,8 @@ class Draft {
       reply.outcome.add_steps()->set_is_done(true);
       return {std::move(reply)};
     }
-    if (!facts_.may_take_long && takes_long(command, record_.value.size()))
-      run_.need = Run::Need::kThread;
+    const size_t elements = record_.type != ValueType::kString ? record_.value.size() : 0;
+    if (!facts_.may_take_long && takes_long(command, elements)) run_.need = Run::Need::kThread;
     if (!has_value_) run_.need = Run::Need::kValue;
     if (run_.need != Run::Need::kNothing) return {};
 

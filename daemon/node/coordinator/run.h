@@ -18,7 +18,9 @@ namespace torc::node {
 // All times but `purged` and `clock` are in ms since the Unix epoch.
 struct RunFacts {
   storage::Version ballot{};  // zero: the commands only read
+  NodeId writer{};            // its name in the log
   bool is_blind = false;      // nothing was read
+  bool is_weak = false;       // nor promised
   bool must_store = false;    // also if nothing changes
   bool may_stop_early = false;
   bool may_take_long = false;          // it is not on the thread of the Node

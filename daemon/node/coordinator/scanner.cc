@@ -250,11 +250,6 @@ std::optional<uint64_t> Scanner::take_keys(Call& call, std::vector<std::string>&
 Scanner::Next Scanner::finish_behind(Call& call, std::string key) {
   batch_max_ = 1;
   const uint64_t cursor = call.cursor >> kPositionBits << kPositionBits | storage::position_of(key);
-  if (cursor == call.cursor && key <= call.after) {
-    return finish(call, ErrorReply{ErrorReply::kError,
-                                   "an owner runs an older version, which cannot list all keys of "
-                                   "one hash"});
-  }
   return finish(call, ScanReply{cursor, std::move(call.keys), std::move(key)});
 }
 

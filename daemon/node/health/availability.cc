@@ -272,7 +272,7 @@ std::string Availability::to_string() const {
   if (!without_lifetimes.empty())
     return "keys can be read, but some can be written only without a new lifetime: " + who;
   if (needs_bad_link) return "requests at quorum can time out: " + who;
-  if (needs_slow_disk) return "writes at quorum can time out, above all atomic ones: " + who;
+  if (needs_slow_disk) return "writes at quorum can time out: " + who;
   if (needs_damaged) return "some keys may be unreadable at quorum, though none is known: " + who;
   const std::string next = failures_survived == 0 ? "one more failure can make keys unavailable"
                            : failures_survived == 1

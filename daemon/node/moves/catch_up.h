@@ -1,6 +1,6 @@
 // CatchUp: brings a disk that has gone back in time up to date, when an operator has accepted it.
 // Before it serves again, it joins all that the other owners hold with its own records. Else two
-// such disks would be a quorum without the writes of a third, and atomic commands would replace
+// such disks would be a quorum without the writes of a third, and later writes would replace
 // these. From a member that returns later it copies only the partitions that are purged further.
 //
 // Such a disk can hold values whose tombstones the other owners have purged since. Where a source

@@ -49,6 +49,14 @@ void Handoff::on_message(const pb::Envelope& message) {
   if (status != pb::OK) tell(asker, status);
 }
 
+void Handoff::keep_own(uint32_t partition, const std::string& key, const std::string& record) {
+  pb::KeptWrite write;
+  write.set_partition(partition);
+  write.set_key(key);
+  write.set_record(record);
+  keep(write, storage::RecordView::parse(record)->version, {});
+}
+
 pb::ReplicaStatus Handoff::keep(const pb::KeptWrite& write, const storage::Version& version,
                                 const Asker& asker) {
   if (disk_.is_disk_low) return pb::DISK_FULL;
@@ -67,6 +75,7 @@ pb::ReplicaStatus Handoff::keep(const pb::KeptWrite& write, const storage::Versi
 }
 
 void Handoff::tell(const Asker& asker, pb::ReplicaStatus status) {
+  if (!asker.member) return;
   pb::Envelope message;
   pb::KeptReply& reply = *message.mutable_handoff_reply();
   reply.set_operation(asker.operation);

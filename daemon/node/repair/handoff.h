@@ -40,6 +40,8 @@ class Handoff final : public Part, public HealClient {
   void start();
   // A coordinator's write.
   void on_message(const pb::Envelope& message);
+  // A weak write that only this owner has had.
+  void keep_own(uint32_t partition, const std::string& key, const std::string& record);
 
   // To be called after every input.
   void follow_up();

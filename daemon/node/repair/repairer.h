@@ -45,6 +45,7 @@ class Repairer {
   void on_message(const pb::Envelope& message);
   void on_request(RequestId id, const RepairRequest& request) { comparer_.on_request(id, request); }
   Settler& settler() { return settler_; }
+  Handoff& handoff() { return handoff_; }
   // To be called after every input.
   void follow_up();
   // As Handoff tells.

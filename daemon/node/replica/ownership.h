@@ -26,7 +26,8 @@ class Ownership {
   bool takes(uint64_t epoch, uint32_t partition) const {
     const ClusterView& view = *cluster_.view;
     if (epoch > view.epoch() || partition >= view.partitions()) return false;
-    if (epoch < view.changed_at(partition) && runtime_.keeps(Rule::kStamp)) return false;
+    if (epoch < view.epoch() && epoch < view.changed_at(partition) && runtime_.keeps(Rule::kStamp))
+      return false;
     return contains(view.owners(partition), cluster_.self) ||
            contains(view.next_owners(partition), cluster_.self);
   }

@@ -26,6 +26,11 @@ class Promises {
   // From now on all keys count as promised up to here.
   void raise_floor(uint64_t hlc);
 
+  // It is about to be asked for, or stored.
+  void prefetch(KeyId key) const {
+    if (!slots_.empty()) __builtin_prefetch(&slots_[key % slot_count_]);
+  }
+
   struct Answer {
     enum Verdict : uint8_t { kGranted, kWaits, kRefused } verdict;
     // kGranted: a write that reads has just asked, and may yet have to find itself in the log.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "daemon/node/base/key_hash.h"
+#include "daemon/node/base/key_log.h"
 #include "storage/reconcile.h"
 
 namespace torc::node {
@@ -42,29 +43,38 @@ void Replica::on_batch(const pb::Envelope& message, Permit permit) {
   serve(asker, batch.entries(), cookie);
 }
 
-void Replica::serve(const Asker& asker, std::string_view entries, uint64_t cookie) {
-  Stores& stores = *storing_.find(cookie);
-  storage::MergeRecords merges;
-  Answers answers;
-  storage::FixedReader reader(entries);
-  for (size_t count = 0; !reader.rest().empty(); ++count) {
+void Replica::parse(std::string_view entries) {
+  entries_.clear();
+  for (storage::FixedReader reader(entries); !reader.rest().empty();) {
     Entry entry{.head = reader.take<RequestHead>(), .key = {}};
     const RequestHead& head = entry.head;
     entry.key = reader.take(head.key_bytes);
     if (carries_record(head.verb)) entry.record = reader.take(head.record_bytes);
-    if (!reader.is_sound() || count == kBatchEntriesMax || head.verb > Verb::kRepair ||
+    if (!reader.is_sound() || entries_.size() == kBatchEntriesMax || head.verb > Verb::kRepair ||
         head.wanted > storage::Wanted::kWhole || entry.key.size() > kKeyBytesMax) {
       ++runtime_.metrics.replica_refusals;
-      break;
+      return;
     }
+    if (head.verb != Verb::kRead) promises_.prefetch(entry.id = id_of(entry.key));
+    entries_.push_back(entry);
+  }
+}
+
+void Replica::serve(const Asker& asker, std::string_view entries, uint64_t cookie) {
+  Stores& stores = *storing_.find(cookie);
+  storage::MergeRecords merges;
+  Answers answers;
+  parse(entries);
+  for (const Entry& entry : entries_) {
+    const RequestHead& head = entry.head;
     const storage::Version ballot{head.time, asker.id};
     if (carries_record(head.verb)) {
       store(entry, stores, merges, answers);
     } else if (head.verb == Verb::kRenew) {
-      promises_.lock_until(id_of(entry.key), ballot,
+      promises_.lock_until(entry.id, ballot,
                            runtime_.now.at + std::chrono::milliseconds(head.lease_ms));
     } else if (head.verb == Verb::kRelease) {
-      release(id_of(entry.key), ballot);
+      release(entry.id, ballot);
     } else {
       read(asker, entry, answers);
     }
@@ -100,7 +110,7 @@ void Replica::read(const Asker& asker, const Entry& entry, Answers& answers) {
     waiting_bytes_ += sizeof(Waiter) + entry.key.size();
     return above_ceiling_.push_back({asker, head, std::string(entry.key), now});
   }
-  const Promises::KeyId key = id_of(entry.key);
+  const Promises::KeyId key = entry.id;
   // Else a coordinator that tries again would pass those that have waited for its release.
   if (std::ranges::find(released_, key) != released_.end()) return wait(key, asker, entry, kNever);
   const bool is_blind = head.wanted == storage::Wanted::kIfTyped;
@@ -157,7 +167,7 @@ void Replica::retry(const std::vector<Waiter>& waiters) {
     Asker asker = waiter.asker;
     asker.sent_us = 0;
     Answers answers;
-    read(asker, {waiter.head, waiter.key}, answers);
+    read(asker, {waiter.head, waiter.key, {}, id_of(waiter.key)}, answers);
     reader_.submit(asker);
     answers.send(runtime_, cluster_, asker);
   }
@@ -200,7 +210,7 @@ void Replica::store(const Entry& entry, Stores& stores, storage::MergeRecords& m
     return answers.add(head.round, ReplyHead::kFailed);
   }
   const bool is_weak = head.verb == Verb::kWeak;
-  const Store store{head.round, id_of(entry.key), cluster_.view->partition_of(entry.key),
+  const Store store{head.round, entry.id, cluster_.view->partition_of(entry.key),
                     is_weak ? record->version.hlc : 0};
   if (const auto status = check_store(entry, *record, store, stores.asker.epoch);
       status != ReplyHead::kOk) {
@@ -219,15 +229,17 @@ void Replica::store(const Entry& entry, Stores& stores, storage::MergeRecords& m
   stores.stores.push_back(store);
   stores.bytes += entry.key.size() + entry.record.size();
   const bool is_repair = head.verb == Verb::kRepair;
+  const bool is_old = is_repair || head.verb == Verb::kSettle;  // its value is
   merges.merges.push_back(
       {.partition = store.partition,
        .key = std::string(entry.key),
        .record = std::string(entry.record),
        .now_ms = is_weak && record->tombstone ? std::max(expiry_.past_ms(), expiry_.floor()) : 0,
-       .origin = is_weak     ? storage::Origin::kWeak
-                 : is_repair ? storage::Origin::kRepair
-                             : storage::Origin::kClient,
-       .must_be_held = is_repair && may_be_purged(store.partition, head.time, *record)});
+       .origin = is_weak  ? storage::Origin::kWeak
+                 : is_old ? storage::Origin::kRepair
+                          : storage::Origin::kClient,
+       .must_be_held = is_repair && may_be_purged(store.partition, head.time, *record),
+       .returns_above = is_old ? KeyLog::of(*record).made : UINT64_MAX});
 }
 
 ReplyHead::Status Replica::check_store(const Entry& entry, const RecordView& record,
@@ -283,6 +295,7 @@ void Replica::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
   const Result<storage::MergeRecordResult> failed = std::unexpected(result.status);
   Answers answers;
   answers.reserve(stores.stores.size() * sizeof(ReplyHead));
+  for (const Store& store : stores.stores) promises_.prefetch(store.key);
   for (size_t i = 0; i < stores.stores.size(); ++i) {
     const Store& store = stores.stores[i];
     const Result<storage::MergeRecordResult>& merged =
@@ -303,6 +316,8 @@ void Replica::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
       head.status = ReplyHead::kRefused;
     } else {
       head.existed = merged->existed ? 1 : 0;
+      if (!merged->replaced.empty() && RecordView::parse(merged->replaced)->log == kWeakLog)
+        missed_.undone(store.partition, merged->key, merged->replaced);
     }
     answers.add(head);
   }

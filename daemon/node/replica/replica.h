@@ -55,6 +55,7 @@ class Replica final : public Part {
     RequestHead head;
     std::string_view key;
     std::string_view record{};
+    Promises::KeyId id = 0;  // unless it is a read
   };
   // An ask that waits for a lock, the disk or the ceiling of the clock.
   struct Waiter {
@@ -84,6 +85,8 @@ class Replica final : public Part {
   };
 
   void serve(const Asker& asker, std::string_view entries, uint64_t cookie);
+  // Up to the first one that is malformed.
+  void parse(std::string_view entries);
   // Answers at once unless the entry goes on to storage, or waits.
   void read(const Asker& asker, const Entry& entry, Answers& answers);
   void store(const Entry& entry, Stores& stores, storage::MergeRecords& merges, Answers& answers);
@@ -111,7 +114,8 @@ class Replica final : public Part {
   Reader reader_;
   Promises promises_;
   std::map<Promises::KeyId, Line> lines_;
-  std::vector<Promises::KeyId> released_;  // by the batch that is being served
+  std::vector<Entry> entries_;             // of the batch that is being served
+  std::vector<Promises::KeyId> released_;  // by it
   std::vector<Waiter> above_ceiling_;
   size_t waiting_bytes_ = 0;  // of all waiters
   bool is_sweep_due_ = false;

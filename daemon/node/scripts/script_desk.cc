@@ -93,7 +93,7 @@ void ScriptDesk::add(std::string script, bool is_for_good, Instant deadline, Add
                [then](const ErrorReply* error) { then(error, {}); });
   };
   if (check->script.size() * kWorkPerScriptByte > kQuickWorkMax) {
-    runtime_.jobs.run(compile, go_on);
+    runtime_.jobs.run(true, compile, go_on);
     return;
   }
   compile();

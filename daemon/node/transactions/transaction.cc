@@ -147,7 +147,8 @@ void Transaction::run_steps() {
   }
   const uint64_t margin_ms = services_.expiry.begin_ms().value_or(*now_ms) - *now_ms;
   size_t bytes = 0;
-  for (const Key& key : keys_) bytes += key.state.value ? key.state.value->size() : 0;
+  for (const Key& key : keys_)
+    bytes += key.state.type != ValueType::kString ? key.state.value->size() : 0;
   if (!takes_long(request_.command, bytes)) {
     Keyspace keyspace{.keys = keys_, .now_ms = *now_ms, .margin_ms = margin_ms, .is_hurried = true};
     pb::AtomicOutcome outcome = apply(request_.command, keyspace);
@@ -168,12 +169,13 @@ void Transaction::run_steps() {
                     "nothing has happened: other scripts have kept this daemon busy"});
     conclude();
   };
-  const Jobs::Id id =
-      runtime_.jobs.run([job] { job->outcome = apply(job->request.command, job->keyspace); },
-                        [this, job, give_up](bool has_run) {
-                          runtime_.inner.cancel(job_timer_);
-                          has_run ? on_run(job->keyspace, std::move(job->outcome)) : give_up();
-                        });
+  const Jobs::Id id = runtime_.jobs.run(
+      has_script(request_.command),
+      [job] { job->outcome = apply(job->request.command, job->keyspace); },
+      [this, job, give_up](bool has_run) {
+        runtime_.inner.cancel(job_timer_);
+        has_run ? on_run(job->keyspace, std::move(job->outcome)) : give_up();
+      });
   job_timer_ = runtime_.inner.at(deadline_ - kAttemptMin, [this, id, give_up] {
     runtime_.jobs.cancel(id);
     give_up();

@@ -92,6 +92,10 @@ bool takes_long(const pb::AtomicCommand& command, size_t value_bytes) {
   return value_bytes > kQuickWorkMax && std::ranges::any_of(command.steps(), has_reply);
 }
 
+bool has_script(const pb::AtomicCommand& command) {
+  return std::ranges::count(command.steps(), pb::AtomicStep::SCRIPT, &pb::AtomicStep::kind) > 0;
+}
+
 pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace) {
   // Where the size of the outcome cannot be told before, the steps are undone if it is too large.
   pb::AtomicOutcome outcome;

@@ -282,6 +282,7 @@ class DataEnv : public Env,
   // --- MissedWrites
   void missed(NodeId, const std::string&) override {}
   void unanswered(uint32_t) override {}
+  void undone(uint32_t, const std::string&, const std::string&) override {}
 
  private:
   uint64_t random_;  // before the parts, which draw from it

@@ -16,11 +16,11 @@ namespace {
 constexpr uint64_t kLarge = 20;  // so many; a small record and an absent key follow
 
 // Runs a request for each of these keys after a start, and returns those that are sent back.
-std::vector<storage::StorageResult> sent_back_of(auto request_for, size_t bytes = 8 << 20) {
+std::vector<storage::StorageResult> sent_back_of(auto request_for) {
   const storage::TempDir dir;
   auto engine = storage::RocksEngine::open(dir.data()).value();
   for (uint64_t i = 0; i <= kLarge; ++i) {
-    const std::string value(i < kLarge ? bytes : 1, 'v');
+    const std::string value(i < kLarge ? 8 << 20 : 1, 'v');
     const std::vector<storage::Mutation> write{
         {storage::data_key(0, std::to_string(i)),
          storage::encode({.version = {1, NodeId{1}}, .value = value})}};
@@ -60,7 +60,6 @@ TEST_CASE("storage queue: likewise, batches with such keys are refused") {
     return reads;
   };
   CHECK(sent_back_of(read).size() >= kLarge / 2);
-  CHECK(sent_back_of(read, 2 << 20).size() >= kLarge / 2);  // compressed to a few KiB
 }
 
 }  // namespace

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/coordinator/key_log.h"
+#include "daemon/node/base/key_log.h"
 #include "storage/hlc.h"
 #include "tests/sim/calls.h"
 

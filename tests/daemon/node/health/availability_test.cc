@@ -262,7 +262,7 @@ TEST_CASE("availability: a quorum that needs a slow disk does not serve all") {
   const Availability both =
       availability_of(*view, [](NodeId) { return true; }, {{id_of(2), slow}, {id_of(3), slow}});
   CHECK_FALSE(both.serves_all());
-  CHECK(both.to_string().starts_with("writes at quorum can time out, above all atomic ones: n2"));
+  CHECK(both.to_string().starts_with("writes at quorum can time out: n2"));
   const auto all_but_n3 = [](NodeId member) { return member != id_of(3); };
   CHECK_FALSE(availability_of(*view, all_but_n3, {{id_of(2), slow}}).serves_all());
 }

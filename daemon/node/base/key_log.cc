@@ -1,6 +1,6 @@
 // A log is base | forgotten | changed | made, and then versions, the newest first. Each number has
 // 8 bytes, little-endian.
-#include "daemon/node/coordinator/key_log.h"
+#include "daemon/node/base/key_log.h"
 
 #include <algorithm>
 #include <cstring>
@@ -17,7 +17,8 @@ KeyLog KeyLog::of(const storage::RecordView& record, uint64_t purged) {
   const uint64_t written = storage::newest_hlc(record);
   if (record.old) return {.forgotten = written, .changed = written, .made = record.version.hlc};
   if (!record.version) return {.forgotten = purged};
-  if (record.log.empty()) return {.base = written, .changed = written, .made = written};
+  if (record.log.empty() || record.log == kWeakLog)
+    return {.base = written, .changed = written, .made = written};
   storage::FixedReader reader(record.log);
   return {reader.take<uint64_t>(), reader.take<uint64_t>(), reader.take<uint64_t>(),
           reader.take<uint64_t>(), reader.rest()};

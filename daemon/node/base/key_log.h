@@ -13,6 +13,9 @@
 
 namespace torc::node {
 
+// All that a weak write stores as its log.
+constexpr std::string_view kWeakLog = "w";
+
 struct KeyLog {
   uint64_t base = 0;       // the last blind write
   uint64_t forgotten = 0;  // writes up to here may be missing

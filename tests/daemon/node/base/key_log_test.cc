@@ -1,4 +1,4 @@
-#include "daemon/node/coordinator/key_log.h"
+#include "daemon/node/base/key_log.h"
 
 #include <doctest/doctest.h>
 
