@@ -188,8 +188,7 @@ TEST_CASE("write rules: an INCR would count on from a value whose deletion was p
   check_needed(Rule::kAskAfterAbsent, {"1", "8"}, [](WriteStory& story) {
     story.prepare("k", "7");
     story.run_without({kC}, kX, delete_request("k"));
-    story.crash(kX);
-    story.run_for(seconds(30));  // it is old enough
+    story.run_for(seconds(60));  // it is old enough
     story.hold_all(kY, {kA, kB});
     const auto late = story.begin(kY, incr_request("k"));
     story.run_for(milliseconds(300));
