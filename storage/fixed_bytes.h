@@ -28,7 +28,7 @@ class FixedReader {
   T take() {
     T value{};
     if (const std::string_view taken = take(sizeof value); !taken.empty())
-      std::memcpy(&value, taken.data(), sizeof value);
+      std::memcpy(&value, &taken.front(), sizeof value);
     return value;
   }
   std::string_view take(size_t size) {
@@ -36,7 +36,7 @@ class FixedReader {
       is_sound_ = false;
       return rest_ = {};
     }
-    const std::string_view taken(rest_.data(), size);
+    const std::string_view taken(rest_.begin(), rest_.begin() + size);
     rest_.remove_prefix(size);
     return taken;
   }

@@ -35,6 +35,7 @@ class Upgrade:
         """`old` and `new` are folders of programs. The cluster has no daemons yet."""
         self._cluster = cluster
         self._old, self._new = old, new
+        self._abilities = abilities
         self._stored = StoredKeys(abilities)
         self._loads = loads(abilities)
         self._draw = random.Random(seed)
@@ -107,8 +108,11 @@ class Upgrade:
         self._say(f"{daemon.name} starts with this build beside the old daemons")
         daemon.programs = self._new
         daemon.start()
-        log = daemon.folder / "torcd.log"
-        self._until(lambda: b"of the peer protocol" in log.read_bytes(), "it does not tell of the other version")
+        # The first release calls no member that has left, so only its own daemons meet the other version.
+        is_called = self._abilities > Abilities.STRINGS
+        words = b"of the peer protocol" if is_called else b"another major protocol version"
+        logs = [each.folder / "torcd.log" for each in ([daemon] if is_called else self._daemons)]
+        self._until(lambda: any(words in log.read_bytes() for log in logs), "nobody tells of the other version")
 
     def _ids(self) -> set[str]:
         """Of the cluster and its members."""

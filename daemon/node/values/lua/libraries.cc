@@ -72,7 +72,7 @@ int guard_collectgarbage(lua_State* state) {
   const std::string_view option = luaL_optstring(state, 1, "collect");
   // Its pace stays, since a full collection at each allocation would be counted nowhere.
   if (option == "setpause" || option == "setstepmul") {
-    lua_pushinteger(state, option == "setpause" ? LUAI_GCPAUSE : LUAI_GCMUL);
+    lua_pushinteger(state, LUAI_GCPAUSE);  // the default of both
     return 1;
   }
   if (option == "collect" || option == "step")

@@ -39,8 +39,7 @@ TEST_CASE("script: a limit ends it, whatever it catches, and nothing is written"
            "return pcall(cjson.decode, '[' .. (('{},'):rep(1e3)):rep(2e3) .. '0]')",
            "return cjson.encode((('\\1'):rep(1e3)):rep(1e4))",
            "local s = ('x'):rep(1e6) while true do collectgarbage() end",
-           "local t = {} for i = 1, 1e5 do t[i] = i end while true do table.foreach(t, redis.log) "
-           "end",
+           "local t = {} for i=1,1e5 do t[i]=i end while true do table.foreach(t, redis.log) end",
            "table.insert({}, -2^31 + 1, 1)",
            "while true do redis.call('SETRANGE', KEYS[1], 8e6, 'x') end",
        }) {
