@@ -73,9 +73,9 @@ torc_library(torc_stored_keys SOURCES ctl/backup/stored_keys.cc LINK torc_storag
 file(GLOB_RECURSE ctl_sources CONFIGURE_DEPENDS ctl/*.cc)
 list(FILTER ctl_sources EXCLUDE REGEX "/(placement_[a-z]+|backup_parts|command_reader|endpoint|files|migration_text|plan_words|redis_layout|ring_check|stored_keys|table|terminal|top_text)\\.cc$")
 if(ctl_sources)
-  add_executable(torc ${ctl_sources})
+  add_executable(torc ${ctl_sources} node/base/glob.cc)
   torc_unit_per_folder(torc)
   target_link_libraries(torc PRIVATE torc_flags torc_ctl_placement torc_password torc_rocks torc_stored_keys torc_toml torc_version
-                                     PkgConfig::HIREDIS OpenSSL::SSL CLI11::CLI11
+                                     PkgConfig::HIREDIS OpenSSL::SSL CLI11::CLI11 Threads::Threads
                                      nlohmann_json::nlohmann_json)
 endif()

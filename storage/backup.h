@@ -9,7 +9,17 @@
 namespace torc::storage {
 
 struct BackupStep {
-  enum Kind : uint8_t { kList, kCreate, kDelete, kAbout };
+  enum Kind : uint8_t {
+    kList,
+    kCreate,  // kPrepare, kDraft and every kCheck, with no other request between them
+    kDelete,
+    kAbout,
+    // A backup in steps. A store has one draft at most.
+    kPrepare,  // writes to tables what is in memory, so that kDraft is quick
+    kDraft,    // takes the checkpoint
+    kCheck,    // reads a piece of the draft back; after the last one, the draft is the backup
+    kDiscard,  // deletes the draft
+  };
   Kind kind = kList;
   std::string name{};   // except to list: up to 64 letters, digits, '-', '_' and '.'
   std::string about{};  // to create: text that is kept in the backup, for whoever reads it
@@ -24,6 +34,7 @@ struct BackupList {
   std::string path{};             // of the directory that holds the backups, each under its name
   std::vector<Backup> backups{};  // after the step, by name
   std::string about{};            // for kAbout: the text that the backup was created with
+  bool is_draft = false;          // another kCheck has to follow, and nothing is listed
 };
 
 }  // namespace torc::storage

@@ -47,7 +47,7 @@ torc_tests(daemon torc_shell torc_config torc_start_files torc_ctl_placement tor
 # They compare the manual with the code.
 set_source_files_properties(daemon/main/config_test.cc daemon/node/base/conditions_test.cc
                             PROPERTIES COMPILE_DEFINITIONS TORC_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
-torc_tests(scenarios torc_resp torc_simulator torc_gossip_simulator)
+torc_tests(scenarios torc_resp torc_simulator torc_gossip_simulator torc_stored_keys)
 
 add_executable(torc_tests main.cc)
 target_link_libraries(torc_tests PRIVATE torc_flags ${test_libraries})

@@ -87,10 +87,12 @@ Outcome delete_backup(Client& client, const std::string& name, bool json);
 // size. Keys that the cluster has stay as they are.
 struct RestoreOptions {
   std::vector<std::string> dirs{};
-  bool merges = false;        // the cluster may hold data; keys deleted since the backup come back
-  bool is_partial = false;    // parts may be missing
-  bool ignores_lead = false;  // the clocks were behind at the time of the backup
-  std::vector<std::string> typed{};  // the command line, for the advice on how to resume
+  bool merges = false;      // the cluster may hold data; keys deleted since the backup come back
+  bool overwrites = false;  // likewise, and the keys of the backup replace those that it has
+  std::optional<std::string> pattern{};  // only the keys that match it, and no scripts
+  bool is_partial = false;               // parts may be missing
+  bool ignores_lead = false;             // the clocks were behind at the time of the backup
+  std::vector<std::string> typed{};      // the command line, for the advice on how to resume
 };
 Outcome restore(Client& client, const RestoreOptions& options);
 

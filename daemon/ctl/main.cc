@@ -438,12 +438,13 @@ int main(int argc, char** argv) {
   std::optional<size_t> keep;
   bool lists = false;
   bool deletes = false;
-  CLI::App* backup_command = command(
-      "backup", "make a backup on each member's disk, while the cluster runs", [&](Client& client) {
-        if (lists) return list_backups(client, json);
-        if (deletes) return delete_backup(client, backup_name, json);
-        return backup(client, backup_name, keep, json);
-      });
+  CLI::App* backup_command =
+      command("backup", "make a backup of one moment on the members' disks, and check it",
+              [&](Client& client) {
+                if (lists) return list_backups(client, json);
+                if (deletes) return delete_backup(client, backup_name, json);
+                return backup(client, backup_name, keep, json);
+              });
   CLI::Option* const name_option =
       backup_command->add_option("NAME", backup_name, "the backup's name [the current time]");
   CLI::Option* const keep_option = backup_command->add_option(
@@ -457,15 +458,24 @@ int main(int argc, char** argv) {
 
   RestoreOptions restored{.typed = {argv, argv + argc}};
   CLI::App* restore_command =
-      command("restore", "write the keys of a backup to a new cluster of any size",
+      command("restore", "write the keys of a backup to a new or a running cluster",
               [&](Client& client) { return restore(client, restored); });
   restore_command
       ->add_option("DIRECTORY", restored.dirs, "the parts of the backup; not all are needed")
       ->type_name("PATH")
       ->required();
-  restore_command->add_flag("--merge", restored.merges,
-                            "into a cluster with data: restore the keys that it does not have, "
-                            "also those deleted since the backup; resumes an interrupted restore");
+  CLI::Option* const merge_option = restore_command->add_flag(
+      "--merge", restored.merges,
+      "into a cluster with data: restore the keys that it does not have, "
+      "also those deleted since the backup; resumes an interrupted restore");
+  restore_command
+      ->add_flag("--overwrite", restored.overwrites,
+                 "into a cluster with data: the keys of the backup replace those that it has; "
+                 "other keys stay")
+      ->excludes(merge_option);
+  restore_command
+      ->add_option("--match", restored.pattern, "only the keys that match, as in KEYS; no scripts")
+      ->type_name("PATTERN");
   restore_command->add_flag("--partial", restored.is_partial,
                             "restore what there is, even if needed parts are missing");
   restore_command->add_flag(

@@ -9,6 +9,21 @@
 
 namespace torc::node {
 
+namespace {
+
+// Nullopt unless it is a request on one key, which is moved.
+std::optional<Command> command_from(RequestId id, Request& request, Instant deadline) {
+  return std::visit(
+      [&]<typename Kind>(Kind& asked) -> std::optional<Command> {
+        if constexpr (std::is_constructible_v<decltype(Command::request), Kind>)
+          return std::optional<Command>(std::in_place, id, deadline, std::move(asked));
+        return std::nullopt;
+      },
+      request);
+}
+
+}  // namespace
+
 // ---- Which part a message or a request goes to
 
 void Node::Impl::on_peer_message(pb::Envelope& message, Permit permit) {
@@ -203,25 +218,53 @@ bool Node::Impl::on_command(RequestId id, Request& request) {
     broker_.on_subscribe(id, *subscribe);
     return true;
   }
+  if (const Chain* const chain = chain_of(request);
+      chain != nullptr && (chain->has_next || std::ranges::count(pipelines_, connection_of(id),
+                                                                 &OpenPipeline::connection) > 0)) {
+    const bool is_last = !chain->has_next;
+    add_to_pipeline(id, request);
+    return is_last;
+  }
   if (refuses(id, request)) return true;
   count(request);
-  if (const pb::AtomicCommand* const command = command_of(request);
-      command != nullptr && ScriptDesk::takes(*command)) {
-    scripts_.on_steps(id, std::move(request));
+  if (!scripts_.prepare(id, request)) {
+    scripts_.wait(id, std::move(request));
     return true;
   }
   return run(id, request, {});
 }
 
+void Node::Impl::add_to_pipeline(RequestId id, Request& request) {
+  auto open = std::ranges::find(pipelines_, connection_of(id), &OpenPipeline::connection);
+  if (open == pipelines_.end()) {
+    constexpr size_t kUsualCommands = 16;
+    open = pipelines_.insert(open, {connection_of(id)});
+    open->commands.reserve(kUsualCommands);
+  }
+  const bool is_last = !std::exchange(chain_of(request)->has_next, false);
+  if (!refuses(id, request)) {
+    count(request);
+    const bool is_first = !open->is_cut && open->commands.empty();
+    open->is_cut = open->is_cut || !scripts_.prepare(id, request);
+    if (!open->is_cut) {
+      open->commands.push_back(*command_from(id, request, {}));
+    } else if (is_first) {
+      scripts_.wait(id, std::move(request));
+    } else {
+      runtime_.reply(id, ReturnedReply{std::make_shared<Request>(std::move(request))});
+    }
+  }
+  if (!is_last) return;
+  std::vector<Command> commands = std::move(open->commands);
+  pipelines_.erase(open);
+  coordinator_.run_pipeline(commands);
+}
+
 bool Node::Impl::run(RequestId id, Request& request, Instant deadline) {
-  const bool is_on_one_key = std::visit(
-      [&]<typename Kind>(Kind& asked) {
-        constexpr bool kIsCommand = std::is_constructible_v<decltype(Command::request), Kind>;
-        if constexpr (kIsCommand) coordinator_.run({id, deadline, std::move(asked)});
-        return kIsCommand;
-      },
-      request);
-  if (is_on_one_key) return false;
+  if (std::optional<Command> command = command_from(id, request, deadline)) {
+    coordinator_.run(*std::move(command));
+    return false;
+  }
   if (auto* scan = std::get_if<ScanRequest>(&request)) {
     scanner_.on_scan(id, std::move(*scan));
   } else if (auto* transaction = std::get_if<TransactionRequest>(&request)) {
@@ -232,7 +275,9 @@ bool Node::Impl::run(RequestId id, Request& request, Instant deadline) {
   return true;
 }
 
-void Node::Impl::count(const Request& request) {
+void Node::Impl::count(Request& request) {
+  Chain* const chain = chain_of(request);
+  if (chain == nullptr || std::exchange(chain->is_counted, true)) return;
   const Instant now = runtime_.now.at;
   if (const auto* get = std::get_if<GetRequest>(&request)) {
     runtime_.metrics.gets += get->commands;
@@ -392,7 +437,7 @@ bool Node::Impl::take_own_messages() {
 bool Node::Impl::run_inner_requests() {
   InnerRequests& inner = runtime_.inner;
   if (inner.is_idle() && !coordinator_.has_locked()) return false;
-  for (LockedCommand& locked : coordinator_.take_locked()) resolver_.on_locked(std::move(locked));
+  for (CommandOutcome& locked : coordinator_.take_locked()) resolver_.on_locked(std::move(locked));
   inner.pass_replies_on();
   for (InnerRequests::Asked& asked : inner.take_asked())
     run(asked.id, asked.request, asked.deadline);

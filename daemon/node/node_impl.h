@@ -183,7 +183,8 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   void take(pb::Envelope& message, bool tells_health, Permit permit);
   // True: the request has its answer.
   bool refuses(RequestId id, const Request& request);
-  void count(const Request& request);
+  void count(Request& request);
+  void add_to_pipeline(RequestId id, Request& request);
   // Of a client, or of a part. False as for on_command().
   bool run(RequestId id, Request& request, Instant deadline);
   // Those that only clients make.
@@ -205,6 +206,13 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   HealthState health_{cluster_};
   DiskState disk_{cluster_};
   Instant started_;
+  // Whose last request has not come yet.
+  struct OpenPipeline {
+    uint32_t connection = 0;
+    std::vector<Command> commands{};
+    bool is_cut = false;  // the rest is returned
+  };
+  std::vector<OpenPipeline> pipelines_;
   bool clock_ready_ = false;
   bool is_store_checked_ = false;  // since the start: it is known whether and where it is damaged
 
@@ -243,7 +251,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   Scanner scanner_{runtime_, cluster_, pages_};
   Flusher flusher_{runtime_};
   LockResolver resolver_{runtime_, coordinator_};
-  TransactionDesk transactions_{runtime_, cluster_, time_, expiry_clock_};
+  TransactionDesk transactions_{runtime_, cluster_, time_, expiry_clock_, coordinator_};
   SlotSweeper sweeper_{runtime_, cluster_};
   Broker broker_{runtime_, cluster_};
   ScriptDesk scripts_{runtime_, cluster_, broker_};

@@ -31,7 +31,7 @@ struct Action {
   // The answer is an error for which a transaction is discarded: torc does not take the command at
   // all. Other errors are about its arguments, and are only its own answer to EXEC.
   bool is_refused = false;
-  // It begins when all commands before it are answered, and none begins until it is.
+  // No further command is read until it is answered.
   bool is_barrier = false;
   StepFacts step;  // of a command on values
 
@@ -43,6 +43,7 @@ struct Action {
   // kEachKey: which arguments are the keys of the next parts. Of a million keys some are named at a
   // time, or all clients would wait.
   Rendering end = Rendering::kText;
+  bool is_whole_first = false;  // `request` has all keys; the parts follow if that is too large
   std::vector<size_t> keys;
   size_t next_key = 0;  // the first argument behind them
   enum class Part : uint8_t { kGet, kSet, kDelete, kWatch } part = Part::kGet;

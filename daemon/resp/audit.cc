@@ -16,7 +16,7 @@ bool is_operators_change(const node::Request& request) {
     return clients->verb != node::ClientsRequest::Verb::kList;
   if (const auto* backup = std::get_if<node::BackupRequest>(&request)) {
     using enum storage::BackupStep::Kind;
-    return backup->step.kind == kCreate || backup->step.kind == kDelete;
+    return backup->hold_ms || backup->step.kind == kCreate || backup->step.kind == kDelete;
   }
   // A plan changes nothing yet, but its commit has only its id.
   return node::is_one_of<node::FlushRequest, node::PlanRequest, node::CommitRequest,

@@ -194,7 +194,7 @@ const Command* find_command(std::string_view name) {
 void interpret(const Arguments& arguments, Connection& connection, Action& action) {
   action.kind = Action::Kind::kAnswer;
   action.answer.clear();
-  action.is_refused = action.is_barrier = false;
+  action.is_refused = action.is_barrier = action.is_whole_first = false;
   action.step = {};
   const Command* command = find_command(arguments[0]);
   action.command =

@@ -35,6 +35,8 @@ void interpret(const Arguments& arguments, Connection& connection, Action& actio
 // A command whose action is kEachKey: names the keys of its next parts in action.keys. False: there
 // are no more.
 bool name_next_keys(const Arguments& arguments, Action& action);
+// Whether the request for all its keys has failed for its size.
+bool needs_parts(const Action& action, const node::Reply& reply);
 // The request for key number `part` of action.keys.
 node::Request part_request(const Action& action, const Arguments& arguments, size_t part,
                            const Connection& connection);

@@ -45,7 +45,6 @@ struct Connection {
   node::SubscriptionCounts subscriptions{};
   std::string_view client_verb{};  // of its last CLIENT command; a literal
   uint64_t random = 0;             // the state of node::next_random(); 0: not yet seeded
-  std::vector<size_t> scripts{};   // hashes of the last ones that it has sent
 
   // In RESP2 a reply could not be told from a message, so few commands are taken.
   bool is_listening() const { return subscriptions.all() > 0 && protocol == Protocol::kResp2; }

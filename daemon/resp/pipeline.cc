@@ -2,13 +2,12 @@
 
 #include <algorithm>
 #include <cassert>
-#include <functional>
 #include <string>
 #include <utility>
 #include <variant>
 
 #include "daemon/node/base/node_config.h"
-#include "daemon/node/values/keyspace.h"
+#include "daemon/node/values/steps.h"
 
 namespace torc::resp {
 namespace {
@@ -45,6 +44,7 @@ bool Pipeline::has_room_for_part() const {
 // ---- What is added
 
 void Pipeline::add_text(std::string_view text) {
+  if (is_broken()) return;
   if (empty()) {
     count(command_, text.starts_with('-'));
     output_.append(text);
@@ -69,7 +69,7 @@ void Pipeline::add_call(ReadCall call, Protocol protocol, node::Request&& reques
 
 void Pipeline::make_barrier() {
   if (empty() || entry(end() - 1).state == State::kDone) return;
-  has_barrier_ = entry(end() - 1).waits_for_all = true;
+  has_barrier_ = true;
 }
 
 void Pipeline::add_transaction(Exec exec, Protocol protocol, size_t bytes) {
@@ -112,43 +112,53 @@ Pipeline::Entry& Pipeline::push(Rendering rendering, Protocol protocol) {
 }
 
 void Pipeline::enqueue(Entry& added, node::Request&& request, size_t bytes) {
-  const uint32_t sequence = end() - 1;
-  if (const pb::AtomicCommand* const command = node::command_of(request))
+  const pb::AtomicCommand* const command = node::command_of(request);
+  if (command != nullptr)
     bytes += static_cast<size_t>(command->steps_size()) * node::AtomicRequest::kStepBytes;
   request_bytes_ += added.request_bytes = bytes;
-  added.state = State::kParked;
-  if (const std::string* const key = key_of(request)) {
-    added.key_hash = std::hash<std::string_view>()(*key);
+  added.state = State::kReady;
+  if (node::chain_of(request) != nullptr) {
+    const bool reads = command != nullptr ? node::only_reads(*command)
+                                          : std::holds_alternative<node::GetRequest>(request);
+    added.sort = reads ? Sort::kRead : Sort::kWrite;
   } else {
-    added.waits_for_all = runs_when_next(request);
     added.need = need_of(request, budget_);
     added.may_need_permit |= added.need.of != nullptr;
-    added.publishes = std::holds_alternative<node::PublishRequest>(request);
+    if (std::holds_alternative<node::PublishRequest>(request)) added.sort = Sort::kPublish;
   }
   added.content.emplace<node::Request>(std::move(request));
-  if (added.publishes) return make_ready(sequence);  // it need not wait for the answer to the last
-  if (const std::optional<uint32_t> before = key_order_.enter(added.key_hash, sequence)) {
-    entry(*before).has_follower = true;
-    entry(*before).follower = sequence;
-  } else {
-    make_ready(sequence);
-  }
 }
 
 // ---- How requests begin
 
-void Pipeline::make_ready(uint32_t sequence) {
-  entry(sequence).state = State::kReady;
-  if (ready_++ == 0 || sequence - head_ < first_ready_ - head_) first_ready_ = sequence;
+void Pipeline::start() {
+  if (running_ > 0 || empty() || entry(head_).state != State::kReady) return;
+  if (is_broken()) return give_up();
+  batch_.clear();
+  for (uint32_t sequence = head_, until = end_of_batch(); sequence != until; ++sequence) {
+    Entry& next = entry(sequence);
+    if (next.state != State::kReady) continue;
+    if (!may_start(sequence) || !has_permit(sequence)) break;
+    next.state = State::kRunning;
+    running_permit_bytes_ += next.permit.bytes();
+    count_running(1);
+    if (next.need.bytes == 0) gather_sharers(sequence, until);
+    batch_.push_back(sequence);
+  }
+  for (const uint32_t sequence : batch_) submit(sequence, sequence != batch_.back());
 }
 
-void Pipeline::start() {
-  for (; ready_ > 0; ++first_ready_) {
-    if (entry(first_ready_).state != State::kReady) continue;
-    if (!may_start(first_ready_) || !has_permit(first_ready_)) return;
-    --ready_;
-    submit(first_ready_);
+// Reads hold no keys, so they go with writes only if they stand between them.
+uint32_t Pipeline::end_of_batch() {
+  const Sort sort = entry(head_).sort;
+  uint32_t last = head_;
+  for (uint32_t i = 1; sort != Sort::kAlone && i < std::min(count_, batch_max_); ++i) {
+    const Entry& next = entry(head_ + i);
+    if (next.state == State::kDone || (sort == Sort::kWrite && next.sort == Sort::kRead)) continue;
+    if (next.sort != sort) break;
+    last = head_ + i;
   }
+  return last + 1;
 }
 
 // The next answer waits only for its own client, so every session goes on.
@@ -158,10 +168,7 @@ bool Pipeline::may_start(uint32_t sequence) {
   const size_t permitted = is_read ? output_permit_bytes_ + running_permit_bytes_ : 0;
   if (sequence == head_)
     return output_.size() + (is_read ? output_permit_bytes_ : 0) < pause_bytes();
-  // The Node takes them in the order in which they begin.
-  const bool follows_suit = entry(sequence).publishes && entry(sequence - 1).publishes;
-  return (!entry(sequence).waits_for_all || follows_suit) && !budget_.is_crowded() &&
-         answer_bytes() + permitted < pause_bytes();
+  return !budget_.is_crowded() && answer_bytes() + permitted < pause_bytes();
 }
 
 bool Pipeline::has_permit(uint32_t sequence) {
@@ -179,21 +186,19 @@ bool Pipeline::has_permit(uint32_t sequence) {
   });
 }
 
-Pipeline::Entry& Pipeline::gather_sharers(Entry& first) {
-  Entry* last = &first;
-  while (last->has_follower && !budget_.is_crowded()) {
-    Entry& next = entry(last->follower);
+void Pipeline::gather_sharers(uint32_t sequence, uint32_t until) {
+  Entry& first = entry(sequence);
+  while (++sequence != until && !budget_.is_crowded()) {
+    Entry& next = entry(sequence);
     // So no WATCH is among them, whose session looks for its own reply.
-    if (next.rendering != first.rendering ||
+    if (next.state != State::kReady || next.rendering != first.rendering ||
         !may_share(std::get<node::Request>(first.content), std::get<node::Request>(next.content))) {
-      break;
+      return;
     }
     next.state = State::kRunning;
     ++first.sharers;
     count_running(1);
-    last = &next;
   }
-  return *last;
 }
 
 void Pipeline::count_running(int requests) {
@@ -201,15 +206,13 @@ void Pipeline::count_running(int requests) {
   budget_.running += static_cast<size_t>(requests);
 }
 
-void Pipeline::submit(uint32_t sequence) {
+void Pipeline::submit(uint32_t sequence, bool has_next) {
   Entry& next = entry(sequence);
-  next.state = State::kRunning;
-  running_permit_bytes_ += next.permit.bytes();
-  count_running(1);
   const size_t bytes_max = std::max(node::kSmallBytesMax, next.need.bytes);
   // Of writes, the last one counts.
-  Entry& last = next.need.bytes == 0 ? gather_sharers(next) : next;
+  Entry& last = entry(sequence + next.sharers);
   auto& request = std::get<node::Request>(last.content);
+  if (node::Chain* const chain = node::chain_of(request)) chain->has_next = has_next;
   // A request whose value may be large is kept for a second try.
   if (auto* const get = std::get_if<node::GetRequest>(&request)) {
     get->bytes_max = bytes_max;
@@ -236,27 +239,47 @@ void Pipeline::on_reply(node::RequestId id, node::Reply&& reply) {
   Entry& running = entry(sequence);
   assert(running.state == State::kRunning);
   if (const auto* const large = std::get_if<node::LargeReply>(&reply)) {
+    put_back(sequence);
     wait_for_permit(sequence, large->bytes);
     if (running.rendering == Rendering::kCall && large->bytes > node::kQuickWorkMax)
       leave_call_to_node(sequence);
+  } else if (const auto* const returned = std::get_if<node::ReturnedReply>(&reply)) {
+    entry(sequence + running.sharers).content = std::move(*returned->request);
+    has_put_back_ = true;
+    put_back(sequence);
   } else {
-    for (uint32_t left = running.sharers; left > 0; --left) {
-      complete(sequence, node::Reply(reply));
-      sequence = entry(sequence).follower;
-    }
+    for (uint32_t left = running.sharers; left > 0; --left)
+      complete(sequence++, node::Reply(reply));
     complete(sequence, std::move(reply));
   }
+  go_on();
+}
+
+void Pipeline::skip(node::RequestId id) {
+  const auto sequence = static_cast<uint32_t>(id);
+  complete(sequence, node::AtomicReply{});
+  entry(sequence).content = std::string();
+  go_on();
+}
+
+void Pipeline::go_on() {
   flush();
+  if (running_ > 0) return;
+  constexpr uint32_t kBatchMin = 16;
+  const uint32_t twice = std::max(2 * std::exchange(batch_done_, 0), kBatchMin);
+  batch_max_ = std::exchange(has_put_back_, false) ? twice : std::max(batch_max_, twice);
   start();
+}
+
+void Pipeline::put_back(uint32_t sequence) {
+  const uint32_t sharers = std::exchange(entry(sequence).sharers, 0);
+  count_running(-1 - static_cast<int>(sharers));
+  running_permit_bytes_ -= entry(sequence).permit.bytes();
+  for (uint32_t i = 0; i <= sharers; ++i) entry(sequence + i).state = State::kReady;
 }
 
 void Pipeline::wait_for_permit(uint32_t sequence, size_t bytes) {
   Entry& large = entry(sequence);
-  count_running(-1 - static_cast<int>(large.sharers));
-  for (uint32_t sharer = sequence; large.sharers > 0; --large.sharers) {
-    sharer = entry(sharer).follower;
-    entry(sharer).state = State::kParked;
-  }
   // Twice as much if it has grown, or a value that keeps growing would never fit.
   bytes = std::max(bytes, std::min(2 * large.need.bytes, node::kValueBytesMax));
   large.need = {&budget_.for_answer(bytes), bytes};
@@ -268,7 +291,6 @@ void Pipeline::wait_for_permit(uint32_t sequence, size_t bytes) {
     if (other.state == State::kRunning) running_permit_bytes_ -= held;
     if (other.state == State::kDone) done_permit_bytes_ -= held;
   }
-  make_ready(sequence);
 }
 
 void Pipeline::leave_call_to_node(uint32_t sequence) {
@@ -309,8 +331,7 @@ void Pipeline::complete(uint32_t sequence, node::Reply&& reply) {
     done_permit_bytes_ += done.permit.bytes();
   }
   if (sequence == end() - 1) has_barrier_ = false;
-  if (!done.publishes) key_order_.leave(done.key_hash, sequence);
-  if (done.has_follower && entry(done.follower).state == State::kParked) make_ready(done.follower);
+  ++batch_done_;
 }
 
 void Pipeline::give_up() {
@@ -323,7 +344,7 @@ void Pipeline::give_up() {
     open.state = State::kDone;
     open.permit = {};
   }
-  request_bytes_ = running_permit_bytes_ = ready_ = 0;
+  request_bytes_ = running_permit_bytes_ = 0;
   flush();
 }
 
@@ -352,7 +373,7 @@ size_t Pipeline::contended_bytes() const {
 void Pipeline::trim() {
   if (count_ > 0) return;
   std::vector<Entry>().swap(ring_);
-  key_order_ = {};
+  batch_ = {};
 }
 
 }  // namespace torc::resp

@@ -1,7 +1,6 @@
-// Pipeline: the commands of one connection from their arrival to their answer. Requests on the same
-// key run one after another, and so do those without a key: they are about the whole cluster, and a
-// thousand at once would hold up all clients. Those that read all keys, or describe the cluster,
-// wait for all before them. Others run concurrently. Answers leave in the order of the commands.
+// Pipeline: the commands of one connection from their arrival to their answer. They happen in their
+// order. One batch runs at a time: a row of requests on single keys, whose order the Node keeps, a
+// row of PUBLISH, or any other request alone.
 //
 // A value is first asked for as a small one. If it is large, the Node tells only its size, and it
 // is asked for again with a permit. Permits are taken in the order of the answers and held until
@@ -18,7 +17,6 @@
 #include <vector>
 
 #include "daemon/node/base/request.h"
-#include "daemon/resp/key_order.h"
 #include "daemon/resp/message_queue.h"
 #include "daemon/resp/rendering.h"
 #include "daemon/resp/request_traits.h"
@@ -58,7 +56,7 @@ class Pipeline {
 
   // A read whose reply is what this command makes of the value.
   void add_call(ReadCall call, Protocol protocol, node::Request&& request, size_t bytes);
-  // What was added last waits for all before it, and there is no room until it is answered.
+  // There is no room until what was added last is answered.
   void make_barrier();
   // A message for a subscriber. It does not wait for answers.
   void add_message(const node::MessageReply& message, Protocol protocol);
@@ -75,8 +73,8 @@ class Pipeline {
   void add_abandoned_part(Rendering rendering, Protocol protocol);
   // Keeps the permit of the command that was added last until that is answered.
   void hold(node::Permit permit);
-  // Submits what may begin, in order. To be called after the commands of one read were added, so
-  // that those on one key can share a request.
+  // Submits the next batch, if it may begin. To be called after the commands of one read were
+  // added.
   void start();
 
   // Answers all that has no answer yet with an error. No reply may be passed in afterwards.
@@ -88,6 +86,8 @@ class Pipeline {
   // As in Session.
   void on_output_taken(bool is_sending);
   void on_reply(node::RequestId id, node::Reply&& reply);
+  // In place of on_reply(): the request has come to nothing, and its command goes on in parts.
+  void skip(node::RequestId id);
   void leave_to(Leftovers& leftovers);
   node::RequestId newest() const { return id_of(end() - 1); }
 
@@ -98,23 +98,29 @@ class Pipeline {
   // Gives back what an empty pipeline does not need.
   void trim();
   bool overflowed() const { return overflowed_; }
+  // An answer has failed half-way. Nothing more is written, and the connection is to be closed.
+  bool is_broken() const { return gather_.is_streaming() && gather_.failed(); }
   // Bytes of running requests, and of answers that are not in output() yet.
   size_t waiting_bytes() const { return request_bytes_ + waiting_bytes_ + gather_.bytes(); }
   // Bytes of answers that have not been taken.
   size_t answer_bytes() const { return output_.size() + waiting_bytes_ + gather_.bytes(); }
   // Memory of the entries, in use or not.
-  size_t entry_bytes() const { return ring_.size() * sizeof(Entry) + key_order_.bytes(); }
+  size_t entry_bytes() const {
+    return ring_.size() * sizeof(Entry) + batch_.capacity() * sizeof(uint32_t);
+  }
   // Of its permits: those for answers that have come, and those for which others wait.
   size_t permitted_answer_bytes() const { return done_permit_bytes_ + output_permit_bytes_; }
   size_t contended_bytes() const;
 
  private:
   enum class State : uint8_t {
-    kParked,  // behind an earlier request of its key
-    kReady,   // it waits for start()
+    kReady,  // it waits for start()
     kRunning,
     kDone,
   };
+
+  // Which requests can be in one batch.
+  enum class Sort : uint8_t { kRead, kWrite, kPublish, kAlone };
 
   // What a command is, and how far it has come.
   struct Progress {
@@ -123,14 +129,10 @@ class Pipeline {
     Protocol protocol = Protocol::kResp2;
     CommandNumber command = 0;
     bool may_need_permit = false;
-    bool waits_for_all = false;
-    bool publishes = false;
-    bool has_follower = false;
+    Sort sort = Sort::kAlone;
     uint32_t arguments = 0;    // of its command
-    uint32_t follower = 0;     // the next entry of the same key
-    uint32_t sharers = 0;      // followers, one behind the other, that its request stands for
+    uint32_t sharers = 0;      // so many entries behind it, that its request stands for
     size_t request_bytes = 0;  // counted in request_bytes_ until done
-    uint64_t key_hash = 0;
     Need need{};
   };
   struct Entry : Progress {
@@ -149,13 +151,17 @@ class Pipeline {
   }
   Entry& push(Rendering rendering, Protocol protocol);
   void enqueue(Entry& added, node::Request&& request, size_t bytes);
-  void make_ready(uint32_t sequence);
+  // Behind the last entry that could be in a batch with the first.
+  uint32_t end_of_batch();
   bool may_start(uint32_t sequence);
   // False: it waits for that, or for earlier entries that may need one.
   bool has_permit(uint32_t sequence);
-  void submit(uint32_t sequence);
-  // Lets it stand for those behind it on its key that are alike. Returns the last.
-  Entry& gather_sharers(Entry& first);
+  // Lets it stand for those right behind it that are alike.
+  void gather_sharers(uint32_t sequence, uint32_t until);
+  void submit(uint32_t sequence, bool has_next);
+  // It and its sharers wait for another batch.
+  void put_back(uint32_t sequence);
+  void go_on();
   void count_running(int requests);
   // Its value has so many bytes.
   void wait_for_permit(uint32_t sequence, size_t bytes);
@@ -186,10 +192,12 @@ class Pipeline {
   std::vector<Entry> ring_;
   uint32_t head_ = 0;  // the sequence of the oldest entry
   uint32_t count_ = 0;
-  uint32_t ready_ = 0;        // entries in that state
-  uint32_t first_ready_ = 0;  // none is before this one
-  uint32_t running_ = 0;      // counted in the budget
-  KeyOrder key_order_;
+  uint32_t running_ = 0;         // counted in the budget
+  std::vector<uint32_t> batch_;  // the sequences of its requests
+  // It shrinks when the Node returns requests, so that these are not sent back and forth for long.
+  uint32_t batch_max_ = UINT16_MAX;
+  uint32_t batch_done_ = 0;
+  bool has_put_back_ = false;
 
   // Of the entries with kTransaction, in order. Their texts count in waiting_bytes_.
   std::deque<std::vector<QueuedAnswer>> transactions_;

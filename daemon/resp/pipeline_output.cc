@@ -14,7 +14,7 @@ void Pipeline::flush() {
   for (; count_ > 0 && entry(head_).state == State::kDone; check_output()) {
     Entry& front = entry(head_);
     const size_t before = output_.size();
-    write(front);
+    if (!is_broken()) write(front);
     front.content = std::monostate();
     if (const size_t bytes = front.permit.bytes(); bytes != 0) {
       done_permit_bytes_ -= bytes;
@@ -70,14 +70,14 @@ void Pipeline::overflow() {
   transactions_.clear();
   calls_.clear();
   messages_ = {};
-  count_ = ready_ = 0;
+  count_ = 0;
   waiting_bytes_ = 0;
 }
 
 void Pipeline::write(Entry& front) {
   if (const auto* text = std::get_if<std::string>(&front.content)) {
     waiting_bytes_ -= text->size();
-    count(front.command, text->starts_with('-'));
+    if (!text->empty()) count(front.command, text->starts_with('-'));
     output_.append(*text);
     return;
   }
@@ -121,6 +121,7 @@ void Pipeline::write_part(const Entry& front, node::Reply& reply) {
   if (more > 0 && gathered > pause_bytes())
     gather_.stream(front.arguments, output_, front.protocol);
   gather_.take(front.rendering, reply, output_, front.protocol);
+  if (is_broken()) count(front.command, true);
 }
 
 void Pipeline::count(CommandNumber command, bool failed) {

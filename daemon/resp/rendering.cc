@@ -217,7 +217,6 @@ void Gather::finish(Rendering end, std::string& out, Protocol protocol) {
   ReplyWriter writer(out, protocol);
   if (failed()) {
     writer.error(*error_);
-    for (size_t key = parts_ + 1; key < keys_; ++key) writer.error("ERR not read");
   } else if (end == Rendering::kEndValues) {
     stream(parts_, out, protocol);
   } else if (end == Rendering::kEndCount) {

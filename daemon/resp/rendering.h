@@ -81,10 +81,10 @@ class Gather {
   // May take the value out of `reply`.
   void take(Rendering part, node::Reply& reply, std::string& out, Protocol protocol);
   // Writes the beginning of an array of so many values, and from now on each as it is taken. If a
-  // key fails then, it and all behind it are errors within the array. Does nothing after a failure,
-  // or a second time.
+  // key fails then, the reply cannot be ended. Does nothing after a failure, or a second time.
   void stream(size_t keys, std::string& out, Protocol protocol);
-  // Writes the command's reply, or the first error, and starts over.
+  // Writes the command's reply, or the first error, and starts over. REQUIRES: it has not failed
+  // while it streams.
   void finish(Rendering end, std::string& out, Protocol protocol);
 
   bool failed() const { return error_.has_value(); }

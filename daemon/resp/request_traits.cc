@@ -19,19 +19,6 @@ size_t bytes_of_all(const std::vector<std::string>& texts) {
 
 }  // namespace
 
-const std::string* key_of(const node::Request& request) {
-  if (const auto* get = std::get_if<node::GetRequest>(&request)) return &get->key;
-  if (const auto* put = std::get_if<node::PutRequest>(&request)) return &put->key;
-  if (const auto* put = std::get_if<node::CausalPutRequest>(&request)) return &put->key;
-  if (const auto* atomic = std::get_if<node::AtomicRequest>(&request)) return &atomic->key;
-  return nullptr;
-}
-
-bool runs_when_next(const node::Request& request) {
-  return is_one_of<node::RingRequest, node::StatusRequest, node::InfoRequest, node::ScanRequest,
-                   node::KeysRequest, node::BackupRequest, node::PublishRequest>(request);
-}
-
 bool returns_value(const node::Request& request) {
   const pb::AtomicCommand* const command = node::command_of(request);
   if (command == nullptr) return std::holds_alternative<node::GetRequest>(request);

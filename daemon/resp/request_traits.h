@@ -1,4 +1,4 @@
-// What a Pipeline has to know of a request: its key, what it waits for, and which others it can
+// What a Pipeline has to know of a request: the permit that it needs, and which others it can
 // stand for. Pure.
 #pragma once
 
@@ -10,11 +10,6 @@
 
 namespace torc::resp {
 
-// Null if it has none.
-const std::string* key_of(const node::Request& request);
-// It reads all keys, describes the cluster, or may tell others of a write, and so waits for all
-// commands before it.
-bool runs_when_next(const node::Request& request);
 // Its answer holds a value, which may turn out to be large.
 bool returns_value(const node::Request& request);
 
@@ -26,7 +21,7 @@ struct Need {
 // Of a report, a plan or a scan: the size that its answer seldom exceeds.
 Need need_of(const node::Request& request, Budget& budget);
 
-// Whether one request, sent after both have come, can stand for this one and the next of its key.
+// Whether one request, sent after both have come, can stand for this one and the next.
 bool may_share(const node::Request& first, const node::Request& next);
 
 // The memory of a reply beside its own size; 0 for errors and other short ones.

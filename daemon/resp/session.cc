@@ -97,7 +97,12 @@ class Session::Impl {
       return on_message(*message);
     if (const auto* const subscribed = std::get_if<node::SubscribeReply>(&reply))
       connection_.subscriptions = subscribed->subscriptions;
-    if (watching_ && watching_->id == id && !std::holds_alternative<node::LargeReply>(reply)) {
+    if (whole_ == id && node::is_final(reply)) {
+      whole_.reset();
+      if (needs_parts(action_, reply)) return pipeline_.skip(id);
+      has_whole_ = true;
+    }
+    if (watching_ && watching_->id == id && node::is_final(reply)) {
       connection_.transaction.on_watched(watching_->key, reply);
       // Its remaining keys are not read.
       if (in_parts_ && std::holds_alternative<node::ErrorReply>(reply))
@@ -140,7 +145,7 @@ class Session::Impl {
     if (std::exchange(has_given_up_, true) || pipeline_.overflowed()) return;
     if (logging_in_) on_login(std::unexpected("UNAVAILABLE this daemon is stopping"));
     stopping_ = true;
-    if (std::exchange(in_parts_, false)) {
+    if (std::exchange(in_parts_, false) && !whole_ && !has_whole_) {
       pipeline_.add_abandoned_part(action_.rendering, connection_.protocol);
       pipeline_.add_end(action_.end, connection_.protocol);
     }
@@ -164,7 +169,7 @@ class Session::Impl {
   CommandNumber command_of(node::RequestId id) const { return pipeline_.command_of(id); }
 
   bool wants_bytes() const {
-    if (stopped() || logging_in_ || watching_ || permit_.is_waiting()) return false;
+    if (stopped() || logging_in_ || watching_ || whole_ || permit_.is_waiting()) return false;
     if (changes_user_ && !pipeline_.empty()) return false;
     if (connection_.is_stranger() && pipeline_.answer_bytes() >= kStrangerLimits.pause_bytes) {
       return false;
@@ -185,7 +190,7 @@ class Session::Impl {
 
   bool is_behind() const { return is_behind_; }
   bool is_busy() const { return logging_in_ || !pipeline_.empty(); }
-  bool closing() const { return stopping_ && pipeline_.empty(); }
+  bool closing() const { return (stopping_ || pipeline_.is_broken()) && pipeline_.empty(); }
   bool overflowed() const { return pipeline_.overflowed(); }
   void trim() {
     pipeline_.trim();
@@ -220,7 +225,7 @@ class Session::Impl {
   }
 
  private:
-  bool stopped() const { return stopping_ || pipeline_.overflowed(); }
+  bool stopped() const { return stopping_ || pipeline_.overflowed() || pipeline_.is_broken(); }
   Usage usage() {
     return {.socket = env_.socket_facts(),
             .input_bytes = input_bytes(),
@@ -328,6 +333,9 @@ class Session::Impl {
       case Action::Kind::kEachKey:
         in_parts_ = true;
         next_part_ = 0;
+        if (!action_.is_whole_first) return;
+        pipeline_.add(Rendering::kReply, connection_.protocol, std::move(action_.request), bytes);
+        whole_ = pipeline_.newest();
         return;
       case Action::Kind::kTransaction:
         return pipeline_.add_transaction(std::move(action_.exec), connection_.protocol, bytes);
@@ -341,6 +349,11 @@ class Session::Impl {
 
   // Continues a command with several keys; returns whether it is complete.
   bool add_parts(const Arguments& arguments) {
+    if (whole_) return false;
+    if (std::exchange(has_whole_, false)) {
+      in_parts_ = false;
+      return true;
+    }
     while (!pipeline_.unfinished_command_failed()) {
       if (next_part_ == action_.keys.size()) {
         if (!name_next_keys(arguments, action_)) break;
@@ -380,7 +393,9 @@ class Session::Impl {
   node::Permit permit_;    // for a large command while it arrives, and for a large transaction
   bool in_parts_ = false;  // action_ has keys left, and its bytes are kept
   size_t next_part_ = 0;
-  bool logging_in_ = false;  // action_ is a login, whose result is to come
+  std::optional<node::RequestId> whole_;  // all keys of action_ are being tried at one moment
+  bool has_whole_ = false;                // and that was its answer
+  bool logging_in_ = false;               // action_ is a login, whose result is to come
   // The key of a WATCH that is being read; nothing else is meanwhile.
   struct Watching {
     node::RequestId id;

@@ -9,8 +9,7 @@
 namespace torc::resp {
 namespace {
 
-// The name, key and options of a command count only beyond this: kStepsMax of them fit into a frame
-// beside the values.
+// The name, key and options of a command count only beyond this.
 constexpr size_t kShortWordsBytes = 256;
 
 // By which levels are compared: 0 for those that need a majority at most.
@@ -66,7 +65,6 @@ void Transaction::add(node::Request request, Rendering rendering, const StepFact
   const bool is_short = all_bytes <= facts.value_bytes + kShortWordsBytes;
   if (!takes_command(is_short ? facts.value_bytes : all_bytes)) return;
   if (owners_of(asked) > owners_of(level)) level = asked;
-  is_barrier |= steps[0].publishes();
   for (pb::AtomicStep& step : steps) *command.add_steps() = std::move(step);
   answers.push_back({.rendering = rendering});
 }
@@ -81,7 +79,6 @@ std::optional<node::Request> Transaction::take_request() {
     if (request.command.steps().empty()) request.command.add_steps()->set_omits_value(true);
     return request;
   }
-  is_barrier = true;
   node::TransactionRequest request{.keys = {}, .command = std::move(command), .level = level};
   for (auto& [name, key] : keys)
     request.keys.push_back({name, key.needs_value.value_or(false), std::move(key.watch)});

@@ -24,10 +24,11 @@ struct StepFacts {
 };
 
 struct Transaction {
-  static constexpr size_t kStepsMax = 4096;
+  static constexpr size_t kStepsMax = node::TransactionRequest::kKeysMax;
   static constexpr size_t kQuestionsMax = 16;
-  static constexpr size_t kBytesMax = node::kValueBytesMax;  // of all values together
-  static constexpr size_t kKeyBytesMax = 1 << 20;            // of all keys, wherever they stand
+  static constexpr size_t kBytesMax =
+      node::TransactionRequest::kBytesMax;  // of all values together
+  static constexpr size_t kKeyBytesMax = node::TransactionRequest::kKeyBytesMax;
   static constexpr const char* kUnreadWords = ": the key that it watches could not be read";
   static constexpr const char* kPreviousErrorsWords = " because of previous errors.";
 
@@ -45,9 +46,8 @@ struct Transaction {
   std::optional<ClientNames> names{};      // of the connection after EXEC, if they change
   size_t bytes = 0;                        // of the values in the steps, and of the texts
   size_t key_bytes = 0;
-  bool is_barrier = false;  // as in Action
-  std::string refusal{};    // if not empty: what EXEC says behind "Transaction discarded"
-  std::string unread{};     // the key whose WATCH has failed, if that is the refusal
+  std::string refusal{};  // if not empty: what EXEC says behind "Transaction discarded"
+  std::string unread{};   // the key whose WATCH has failed, if that is the refusal
 
   // Memory, about.
   size_t held_bytes() const {

@@ -26,7 +26,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr int kOpenFilesMax = 256;  // tables
 constexpr size_t kReadAheadBytes = 1 << 20;
 
 // RocksDB would write its diary into the backup.
@@ -161,7 +160,8 @@ Result<std::unique_ptr<LogHoles>> replay_logs(const std::string& dir, rocksdb::O
 
 }  // namespace
 
-Result<std::unique_ptr<Engine>> CheckpointReader::open(const std::string& dir, Logs logs) {
+Result<std::unique_ptr<Engine>> CheckpointReader::open(const std::string& dir, Logs logs,
+                                                       int open_files_max) {
   const std::string called = name_of_store(dir, logs);
   const auto format = read_format(dir);
   if (!format) return std::unexpected(format.error());
@@ -170,11 +170,11 @@ Result<std::unique_ptr<Engine>> CheckpointReader::open(const std::string& dir, L
   }
   if (Status known = check_format(called, **format); !known.ok())
     return std::unexpected(std::move(known));
-  return open_any_format(dir, logs);
+  return open_any_format(dir, logs, open_files_max);
 }
 
-Result<std::unique_ptr<Engine>> CheckpointReader::open_any_format(const std::string& dir,
-                                                                  Logs logs) {
+Result<std::unique_ptr<Engine>> CheckpointReader::open_any_format(const std::string& dir, Logs logs,
+                                                                  int open_files_max) {
   const std::string called = name_of_store(dir, logs);
   const Sizes sizes = read_sizes(dir);
   if (Status whole = check_sizes(dir, sizes); !whole.ok()) return std::unexpected(std::move(whole));
@@ -183,7 +183,7 @@ Result<std::unique_ptr<Engine>> CheckpointReader::open_any_format(const std::str
   static WithoutLogs env;
   rocksdb::Options options;
   options.env = &env;
-  options.max_open_files = kOpenFilesMax;
+  options.max_open_files = open_files_max;
   options.info_log = std::make_shared<NoDiary>();
   Result<std::unique_ptr<LogHoles>> holes;
   if (logs == Logs::kReplay && log_bytes(dir) > 0) holes = replay_logs(dir, options);

@@ -11,13 +11,17 @@ namespace torc::storage {
 
 class CheckpointReader {
  public:
+  static constexpr int kOpenFilesMax = 256;  // tables
+
   // kReplay is for a data directory, whose lock it takes for a moment. kInUse: a daemon has it.
   enum class Logs { kIgnore, kReplay };
   // Writing to this engine fails. kInvalidArgument: no backup is there; kUnsupported: its format is
   // another one.
-  static Result<std::unique_ptr<Engine>> open(const std::string& dir, Logs logs = Logs::kIgnore);
+  static Result<std::unique_ptr<Engine>> open(const std::string& dir, Logs logs = Logs::kIgnore,
+                                              int open_files_max = kOpenFilesMax);
   // Likewise, for a caller that knows how the keys of its format are laid out.
-  static Result<std::unique_ptr<Engine>> open_any_format(const std::string& dir, Logs logs);
+  static Result<std::unique_ptr<Engine>> open_any_format(const std::string& dir, Logs logs,
+                                                         int open_files_max = kOpenFilesMax);
   // Whether the directory is a backup, sound or not.
   static bool is_backup(const std::string& dir);
   // Whether it is one, and its files have the sizes that they were written with.

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string_view>
 #include <system_error>
+#include <utility>
 
 #include "storage/rocks/checkpoint_reader.h"
 #include "storage/rocks/data_dir.h"
@@ -21,6 +22,10 @@ namespace fs = std::filesystem;
 constexpr size_t kNameBytesMax = 64;
 // Beside the tables: the lists of them, and what the store needs to go on.
 constexpr uint64_t kSpareBytes = 64 << 20;
+// Scans wait behind each piece.
+constexpr size_t kCheckedBytesAtOnce = 1 << 20;
+// RocksDB's minimum. The daemon's other files are all planned for.
+constexpr int kCheckedFilesMax = 20;
 
 bool is_name(std::string_view name) {
   const auto is_letter = [](char c) {
@@ -52,6 +57,12 @@ Status io_error(const std::string& what, const std::error_code& error) {
   return {is_full ? StatusCode::kDiskFull : StatusCode::kIoError, what + ": " + error.message()};
 }
 
+Status delete_tree(const fs::path& path) {
+  std::error_code error;
+  fs::remove_all(path, error);
+  return error ? io_error("cannot delete " + path.string(), error) : Status();
+}
+
 // Of a table that is a symbolic link in the `store`, a checkpoint has only that link.
 Status copy_linked_tables(const fs::path& checkpoint, const fs::path& store) {
   for (const fs::path& table : files_of(checkpoint, ".sst")) {
@@ -79,14 +90,12 @@ Result<BackupList> Checkpoints::run(const BackupStep& step) {
     auto about = CheckpointReader::about(path_ / step.name);
     if (!about) return std::unexpected(about.error());
     list.about = *std::move(about);
-  } else if (step.kind != BackupStep::kList) {
-    if (Status cleared = clear(); !cleared.ok()) return std::unexpected(cleared);
-    const Status done = step.kind == BackupStep::kCreate ? create(step) : remove(step.name);
-    if (!done.ok()) {
-      (void)clear();
-      return std::unexpected(done);
-    }
+  } else if (Status changed = change(step); !changed.ok()) {
+    return std::unexpected(changed);
   }
+  list.is_draft =
+      has_draft_ && (step.kind == BackupStep::kDraft || step.kind == BackupStep::kCheck);
+  if (list.is_draft) return list;
   std::error_code error;
   for (fs::directory_iterator at(path_, error), end; !error && at != end; at.increment(error)) {
     const std::string name = at->path().filename();
@@ -97,21 +106,41 @@ Result<BackupList> Checkpoints::run(const BackupStep& step) {
   return list;
 }
 
-Status Checkpoints::clear() const {
-  // The second is RocksDB's (utilities/checkpoint/checkpoint_impl.cc).
-  for (const fs::path& path : {draft(), fs::path(draft().string() + ".tmp")}) {
-    std::error_code error;
-    fs::remove_all(path, error);
-    if (error) return io_error("cannot delete " + path.string(), error);
+Status Checkpoints::change(const BackupStep& step) {
+  const auto or_discard = [this](Status status) {
+    if (!status.ok()) (void)discard();
+    return status;
+  };
+  switch (step.kind) {
+    case BackupStep::kCreate:
+      return or_discard(create(step));
+    case BackupStep::kPrepare:
+      return prepare(step.name);
+    case BackupStep::kDraft:
+      return or_discard(make_draft(step));
+    case BackupStep::kCheck:
+      return or_discard(check_piece(step.name));
+    case BackupStep::kDiscard:
+      return discard();
+    case BackupStep::kDelete:
+      return remove(step.name);
+    case BackupStep::kList:
+    case BackupStep::kAbout:
+      break;
   }
   return {};
 }
 
 Status Checkpoints::create(const BackupStep& step) {
-  const fs::path path = path_ / step.name;
+  Status status = make_draft(step);
+  while (status.ok() && has_draft_) status = check_piece(step.name);
+  return status;
+}
+
+Status Checkpoints::prepare(const std::string& name) {
   std::error_code error;
-  if (fs::exists(path, error)) {
-    return {StatusCode::kInvalidArgument, "a backup '" + step.name + "' exists already"};
+  if (fs::exists(path_ / name, error)) {
+    return {StatusCode::kInvalidArgument, "a backup '" + name + "' exists already"};
   }
   if (Status room = check_room(); !room.ok()) return room;
   if (Status made = create_dir_durably(path_); !made.ok()) return made;
@@ -119,7 +148,13 @@ Status Checkpoints::create(const BackupStep& step) {
     return {StatusCode::kIoError, db_.GetName() + " is read-only, or its disk has no free inodes"};
 
   // A checkpoint flushes, too, but keeps the old logs, and fails if one of them is damaged.
-  if (Status flushed = from_rocks(db_.Flush({})); !flushed.ok()) return flushed;
+  return from_rocks(db_.Flush({}));
+}
+
+// Writes may be held meanwhile, so all that can wait is left to open_draft().
+Status Checkpoints::make_draft(const BackupStep& step) {
+  if (Status discarded = discard(); !discarded.ok()) return discarded;
+  if (Status prepared = prepare(step.name); !prepared.ok()) return prepared;
   // A checkpoint needs the file OPTIONS, which nothing else misses. This writes it anew.
   (void)db_.SetOptions({{"report_bg_io_stats", "false"}});
   rocksdb::Checkpoint* made = nullptr;
@@ -127,32 +162,69 @@ Status Checkpoints::create(const BackupStep& step) {
     return status;
   }
   const std::unique_ptr<rocksdb::Checkpoint> checkpoint(made);
+  has_draft_ = true;
+  about_ = step.about;
   // Writes the memtables to tables first. The log that is copied has only what came later.
-  if (Status status = from_rocks(checkpoint->CreateCheckpoint(draft().string())); !status.ok()) {
-    return status;
-  }
+  return from_rocks(checkpoint->CreateCheckpoint(draft().string()));
+}
+
+Status Checkpoints::open_draft() {
   if (Status status = copy_linked_tables(draft(), db_.GetName()); !status.ok()) return status;
   if (Status status = write_file(draft() / kSizesFile, sizes_in(draft())); !status.ok())
     return status;
-  if (Status status = write_file(draft() / kAboutFile, step.about); !status.ok()) return status;
-  const std::string sum = CheckpointReader::checksum_of(step.about);
+  if (Status status = write_file(draft() / kAboutFile, about_); !status.ok()) return status;
+  const std::string sum = CheckpointReader::checksum_of(about_);
   if (Status status = write_file(draft() / kAboutSumFile, sum); !status.ok()) return status;
   // It syncs the directory, too.
   if (Status status = write_format(draft(), kFormat); !status.ok()) return status;
-  fs::rename(draft(), path, error);
-  if (error) return io_error("cannot create " + path.string(), error);
+  if (const auto about = CheckpointReader::about(draft()); !about) return about.error();
+  auto reader = CheckpointReader::open(draft(), CheckpointReader::Logs::kIgnore, kCheckedFilesMax);
+  if (!reader) return reader.error();
+  reader_ = *std::move(reader);
+  return {};
+}
+
+// As a restore reads it, so every block that a restore needs is compared with its checksum.
+Status Checkpoints::check_piece(const std::string& name) {
+  if (!has_draft_) return {StatusCode::kInvalidArgument, "there is no draft of '" + name + "'"};
+  if (reader_ == nullptr) return open_draft();
+  size_t bytes = 0;
+  const std::string begin = std::exchange(unchecked_, {});
+  const Status read = reader_->scan(begin, {}, [&](std::string_view key, std::string_view value) {
+    if (bytes >= kCheckedBytesAtOnce) unchecked_ = key;
+    bytes += key.size() + value.size();
+    return unchecked_.empty();
+  });
+  if (!read.ok()) return {read.code(), "its part cannot be read back: " + read.message()};
+  if (!unchecked_.empty()) return {};
+  reader_.reset();
+  has_draft_ = false;
+  std::error_code error;
+  fs::rename(draft(), path_ / name, error);
+  if (error) return io_error("cannot create " + (path_ / name).string(), error);
   return sync_path(path_);
 }
 
+Status Checkpoints::discard() {
+  has_draft_ = false;
+  reader_.reset();
+  unchecked_.clear();
+  // The second is RocksDB's (utilities/checkpoint/checkpoint_impl.cc).
+  for (const fs::path& path : {draft(), fs::path(draft().string() + ".tmp"), trash()}) {
+    if (Status deleted = delete_tree(path); !deleted.ok()) return deleted;
+  }
+  return {};
+}
+
 Status Checkpoints::remove(const std::string& name) {
+  if (Status cleared = has_draft_ ? delete_tree(trash()) : discard(); !cleared.ok()) return cleared;
   std::error_code error;
   if (!fs::exists(path_ / name, error)) {
     return {StatusCode::kInvalidArgument, "there is no backup '" + name + "'"};
   }
   // Under its own name it is never there in part.
-  fs::rename(path_ / name, draft(), error);
-  if (!error) fs::remove_all(draft(), error);
-  return error ? io_error("cannot delete " + (path_ / name).string(), error) : Status();
+  fs::rename(path_ / name, trash(), error);
+  return error ? io_error("cannot delete " + (path_ / name).string(), error) : delete_tree(trash());
 }
 
 Status Checkpoints::check_room() const {

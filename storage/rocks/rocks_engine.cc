@@ -376,7 +376,9 @@ uint64_t RocksEngine::uncompressed_bytes(std::string_view begin, std::string_vie
 }
 
 Result<BackupList> RocksEngine::backup(const BackupStep& step) {
-  if (step.kind != BackupStep::kCreate) return impl_->checkpoints.run(step);
+  const bool flushes = step.kind == BackupStep::kCreate || step.kind == BackupStep::kPrepare ||
+                       step.kind == BackupStep::kDraft;
+  if (!flushes) return impl_->checkpoints.run(step);
   if (Status status = impl_->torn.check(); !status.ok()) return std::unexpected(status);
   const std::string words = impl_->damage->words();
   if (words.empty()) return impl_->checkpoints.run(step);

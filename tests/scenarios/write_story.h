@@ -52,6 +52,10 @@ class WriteStory : public Story {
   void hold_all(size_t from, Members owners) { holds_[from] = {std::move(owners), true}; }
   // They hear its reads and asks, but not its stores.
   void hold_stores(size_t from, Members owners) { holds_[from] = {std::move(owners), false}; }
+  // No owner hears its stores of this key, or anything about it.
+  void hold_key(size_t from, std::string key, bool holds_all) {
+    holds_[from] = {{kA, kB, kC}, holds_all, std::move(key)};
+  }
   // Ends its hold; what was held arrives.
   void let_pass(size_t from) {
     Hold hold = std::move(holds_.extract(from).mapped());
@@ -61,9 +65,20 @@ class WriteStory : public Story {
   Answer begin(size_t i, node::Request request) {
     Answer answer = std::make_shared<std::string>();
     submit(i, std::move(request), [answer](const node::Reply* reply) {
-      *answer = reply != nullptr ? heard_of(*reply) : "(died)";
+      *answer = reply == nullptr         ? "(died)"
+                : node::is_final(*reply) ? heard_of(*reply)
+                                         : "(returned)";
     });
     return answer;
+  }
+  // As one pipeline.
+  std::vector<Answer> begin_all(size_t i, std::vector<node::Request> requests) {
+    std::vector<Answer> answers;
+    for (node::Request& request : requests) {
+      node::chain_of(request)->has_next = answers.size() + 1 < requests.size();
+      answers.push_back(begin(i, std::move(request)));
+    }
+    return answers;
   }
   // The write has asked and run. Its store is held on the way to `missed`; the others have it.
   Answer begin_and_stall(size_t i, node::Request request, const Members& missed = {kA, kB, kC}) {
@@ -105,6 +120,7 @@ class WriteStory : public Story {
   struct Hold {
     Members owners{};
     bool holds_all = false;
+    std::string key{};  // empty: any
     std::vector<std::pair<size_t, pb::Envelope>> kept{};
   };
 
@@ -114,6 +130,7 @@ class WriteStory : public Story {
     for (auto& [from, hold] : holds_) {
       if (message.sender() == node(from).peer().to_bytes() &&
           std::ranges::count(hold.owners, owner) != 0 &&
+          (hold.key.empty() || entries_of(message).front().key == hold.key) &&
           (hold.holds_all || std::ranges::any_of(entries_of(message), is_store))) {
         hold.kept.emplace_back(owner, message);
         return true;

@@ -47,6 +47,7 @@ std::string AppendHistory::check() const {
   Edges edges(transactions_.size() + events_);
   if (std::string wrong = add_dependencies(lists, edges); !wrong.empty()) return wrong;
   add_real_time(edges);
+  for (const auto& [first, second] : orders_) edges[first].push_back(second);
   const std::vector<size_t> left = left_by_sorting(edges);
   return left.empty() ? ""
                       : "no serial order explains " + describe(left.front()) + ", or one near it";

@@ -25,6 +25,8 @@ class AppendHistory {
   // With what its reads have found.
   void end(size_t id, std::vector<Step> steps);
   void refuse(size_t id) { transactions_[id].is_refused = true; }
+  // One connection has sent them in this order.
+  void order(size_t first, size_t second) { orders_.emplace_back(first, second); }
 
   // What is wrong, or nothing. REQUIRES: each list was read after all else had ended.
   std::string check() const;
@@ -49,6 +51,7 @@ class AppendHistory {
   std::string describe(size_t id) const;
 
   std::vector<Transaction> transactions_;
+  std::vector<std::pair<size_t, size_t>> orders_;
   size_t events_ = 0;
 };
 

@@ -30,9 +30,10 @@ std::string describe_round(node::RoundId round) {
 }  // namespace
 
 std::string describe(const pb::Envelope& message) {
-  constexpr std::array kVerbs{"read",  "ask",    "renew", "release",
+  constexpr std::array kVerbs{"read",  "ask",    "renew", "release", "check",
                               "store", "settle", "weak",  "repair"};
-  constexpr std::array kStatuses{"ok", "refused", "must read", "later", "disk full", "failed"};
+  constexpr std::array kStatuses{"ok",    "refused",   "must read", "held",
+                                 "later", "disk full", "failed"};
   if (!message.has_batch() && !message.has_batch_reply()) return message.ShortDebugString();
   std::string text = Address::from_bytes(message.sender()).to_string() + " epoch " +
                      std::to_string(message.batch().epoch() + message.batch_reply().epoch());
@@ -88,7 +89,7 @@ std::string describe(const node::Reply& reply) {
   if (const auto* done = std::get_if<node::AtomicReply>(&reply))
     return done->outcome.ShortDebugString().substr(0, 200);
   if (const auto* text = std::get_if<node::TextReply>(&reply)) return text->text;
-  return "OK";
+  return node::is_final(reply) ? "OK" : "to be sent again";
 }
 
 }  // namespace torc::sim

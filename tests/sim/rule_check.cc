@@ -19,7 +19,8 @@ constexpr std::array<const char*, node::kRules> kRuleNames = {
     "promise-blind", "read-agreed", "store-unless-agreed", "find-in-log", "find-base",
     "unknown-after-set", "floor", "repair-from-majority", "settle-merged", "ask-after-absent",
     "end-is-written",
-    "renew-in-time", "prefer-bytes", "lock-blocks-writes", "read-asks-decision", "abort-first",
+    "renew-in-time", "hold-all", "reads-wait", "check-unchanged", "retry-under-hold", "steady-reads",
+    "prefer-bytes", "lock-blocks-writes", "read-asks-decision", "abort-first",
     "own-lock-only", "keep-decision", "lock-holds-expiry"};
 // clang-format on
 constexpr size_t kNodes = 4;
@@ -58,7 +59,7 @@ bool check_rules(unsigned jobs, uint64_t seeds_max) {
     const bool moves = !is_purge && !is_atomic;
     const uint64_t seeds = is_purge ? seeds_max * 10 : seeds_max;
     options.topology = options.restless = moves;
-    options.transactions = rule >= node::Rule::kLockBlocksWrites;
+    options.transactions = is_atomic && rule >= node::Rule::kHoldAll;
     options.atomic = is_atomic && !options.transactions;
     std::optional<SeedFailure> wrong;
     for (uint64_t first = 1; !wrong && first <= seeds; first += kStep) {

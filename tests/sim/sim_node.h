@@ -95,6 +95,8 @@ class SimNode : public node::Env, public NetworkEndpoint {
   void stop();
   // SIGTERM: it takes no more commands, and stops when its Node has drained. Likewise.
   void drain();
+  // Grows when it ends, or starts.
+  uint64_t life() const { return life_; }
   bool takes_commands() const { return running() && !is_draining_; }
   // SIGSTOP and SIGCONT.
   void pause();

@@ -31,10 +31,12 @@ void TransactionWorkload::think() {
     const size_t i = random_.below(cluster_.size());
     if (!cluster_.node(i).running()) return think();
     const uint64_t dice = random_.below(100);
-    dice < 15   ? transfer(i)
-    : dice < 20 ? audit(i)
-    : dice < 55 ? append_and_read(i)
-    : dice < 75 ? read_list(i, some_list())
+    dice < 10   ? transfer(i)
+    : dice < 15 ? audit(i)
+    : dice < 30 ? append_and_read(i)
+    : dice < 55 ? append_in_pipeline(i)
+    : dice < 70 ? use_flag(i)
+    : dice < 85 ? read_list(i, some_list())
                 : use_lease(i);
   });
 }
@@ -148,6 +150,8 @@ void TransactionWorkload::use_lease(size_t i) {
 void TransactionWorkload::read_all(size_t i) {
   if (clients_ == 0) return;
   audit(i);
+  for (const char* const key : {"job", "ready"})
+    send(i, get_request(key), [](const node::Reply*, bool) {});
   for (uint64_t number = 0; number < appends_ / kAppendsPerList + kListsAtOnce; ++number)
     read_list(i, list_named(number));
 }
@@ -155,11 +159,16 @@ void TransactionWorkload::read_all(size_t i) {
 void TransactionWorkload::check() {
   if (!cluster_.verdict().clean()) return;
   if (const std::string wrong = history_.check(); !wrong.empty()) fail(wrong);
+  for (const int64_t number : flags_without_job_) {
+    if (flags_set_.contains(number))
+      fail("flag " + std::to_string(number) + " came before its job");
+  }
 }
 
 Words TransactionWorkload::keys() const {
   if (clients_ == 0) return {};
   Words names = accounts();
+  names.insert(names.end(), {"job", "ready"});
   for (uint64_t number = 0; number < appends_ / kAppendsPerList + kListsAtOnce; ++number)
     names.push_back(list_named(number));
   return names;

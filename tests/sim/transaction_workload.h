@@ -2,6 +2,7 @@
 // daemon. They
 //   move amounts between accounts, and audit that the sum stays 0;
 //   append to lists and read them, also by commands on one key and by quorum reads (AppendHistory);
+//   send such commands in pipelines, and set a flag behind a value, which must keep their order;
 //   keep a key that is about to expire, which must not return once a read has missed it.
 // Driven by the cluster's event queue.
 #pragma once
@@ -9,6 +10,9 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -71,12 +75,26 @@ class TransactionWorkload {
   void read_list(size_t i, const std::string& key);
   void use_lease(size_t i);
 
+  struct Pipeline;
+  using Replies = std::vector<std::optional<node::Reply>>;
+  using PipelineThen = std::function<void(const Replies& replies, bool has_order)>;
+  uint64_t lives() const;
+  void send_pipeline(size_t i, std::vector<node::Request> requests, PipelineThen then);
+  void send_open(const std::shared_ptr<Pipeline>& pipeline);
+  void append_in_pipeline(size_t i);
+  void use_flag(size_t i);
+
   Cluster& cluster_;
   const size_t clients_;
   Random random_;
   AppendHistory history_;
   uint64_t appends_ = 0;
   std::deque<Lease> leases_;
+  uint32_t last_connection_ = 1000;
+  int64_t last_flag_ = 0;
+  bool is_flag_busy_ = false;
+  std::set<int64_t> flags_set_;
+  std::set<int64_t> flags_without_job_;
   TransactionFigures figures_;
   size_t running_ = 0;
   bool is_stopped_ = false;

@@ -5,13 +5,14 @@
 #include <ctime>
 #include <map>
 #include <nlohmann/json.hpp>
-#include <random>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "daemon/ctl/backup/backup_parts.h"
+#include "daemon/ctl/backup/holder.h"
+#include "daemon/ctl/backup/part_maker.h"
 #include "daemon/ctl/cluster_status.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/counted.h"
@@ -23,14 +24,8 @@
 namespace torc::ctl {
 namespace {
 
-using Json = nlohmann::json;
+using Json = Holder::Json;
 using enum Table::Align;
-
-// A daemon first writes to disk what it has in memory.
-constexpr int kCreateTimeoutS = 600;
-// For all else, at a daemon whose disk hangs.
-constexpr int kStuckTimeoutS = 5;
-constexpr const char* kChangedWords = "the topology has changed meanwhile; start it again";
 
 volatile std::sig_atomic_t interrupted = 0;
 
@@ -40,54 +35,6 @@ void on_interrupt(int signal) {
   constexpr std::string_view kWords =
       "torc: deletes the parts when the daemons have answered; interrupt again to leave them\n";
   [[maybe_unused]] const ssize_t written = ::write(STDERR_FILENO, kWords.data(), kWords.size());
-}
-
-// A daemon and the backups on its disk, or why it does not tell.
-struct Holder {
-  std::string name;
-  MemberAddress address;
-  Json cluster_id;
-  bool is_stuck = false;  // it waits for its disk
-  std::expected<Json, std::string> told{};
-  bool may_have_made = false;  // a part for this run of the tool
-
-  uint64_t epoch() const { return told ? told->value("epoch", uint64_t{0}) : 0; }
-  bool has(const std::string& backup) const { return find(backup) != nullptr; }
-  bool has_whole(const std::string& backup) const {
-    return has(backup) && find(backup)->value("is_whole", false);
-  }
-  const Json* find(const std::string& backup) const {
-    if (!told) return nullptr;
-    for (const Json& held : (*told)["backups"]) {
-      if (held.at("name") == backup) return &held;
-    }
-    return nullptr;
-  }
-};
-
-std::expected<Json, std::string> ask(const Client& client, const Holder& holder,
-                                     const std::vector<std::string>& words) {
-  auto member = client.connect_to(holder.address);
-  if (!member) return std::unexpected(member.error());
-  const bool creates = !words.empty() && words.front() == "CREATE";
-  member->wait_up_to(holder.is_stuck && !creates ? kStuckTimeoutS : kCreateTimeoutS);
-  std::vector<std::string_view> command{"TORC.BACKUP"};
-  command.insert(command.end(), words.begin(), words.end());
-  const auto reply = member->run(command);
-  if (!reply) return std::unexpected(reply.error());
-  Json told =
-      (*reply)->type == REDIS_REPLY_STRING ? Json::parse(text_of(**reply), nullptr, false) : Json();
-  if (!told.is_object() || !told.value("backups", Json()).is_array() ||
-      !told.value("path", Json()).is_string()) {
-    return std::unexpected("the answer to TORC.BACKUP is not understood");
-  }
-  if (told.value("cluster_id", Json()) != holder.cluster_id) {
-    return std::unexpected("a daemon of another cluster runs at " + holder.address.numeric);
-  }
-  if (const Json me = told.value("me", Json()); me != holder.name) {
-    return std::unexpected(holder.address.numeric + " is now the address of " + me.dump());
-  }
-  return told;
 }
 
 std::vector<Holder> members_of(const Json& status) {
@@ -132,91 +79,13 @@ std::expected<std::vector<Holder>, std::string> survey(Client& client, bool may_
   return survey(client, false);
 }
 
-std::expected<LiveRing, std::string> fetch_ring(Client& client) {
-  const auto text = fetch_document(client, "TORC.RING");
-  if (!text) return std::unexpected(text.error());
-  return read_live_ring(*text);
-}
-
-// Errors of the daemons that have the backup and cannot delete it.
-std::string delete_everywhere(const Client& client, std::vector<Holder>& holders,
-                              const std::string& name) {
-  std::string failures;
-  for (Holder& holder : holders) {
-    if (!holder.has(name)) continue;
-    auto left = ask(client, holder, {"DELETE", name});
-    if (left) {
-      holder.told = std::move(left);
-    } else {
-      failures += "; " + holder.name + " still has its part: " + left.error();
-    }
-  }
-  return failures;
-}
-
-// Likewise of those that have not told what they have.
+// Errors of the daemons that have not told what they have.
 std::string untold(const std::vector<Holder>& holders) {
   std::string failures;
   for (const Holder& holder : holders) {
     if (!holder.told) failures += "; " + holder.name + " may have a part: " + holder.told.error();
   }
   return failures;
-}
-
-// Has every member that has listed its backups make its part. The error says why the backup would
-// not be whole.
-Outcome create_parts(Client& client, std::vector<Holder>& holders, const std::string& name,
-                     std::string& warning) {
-  const auto before = fetch_ring(client);
-  if (!before) return std::unexpected(before.error());
-  const std::string id = std::to_string(std::random_device()());
-  std::vector<std::string> present;
-  std::string absent;
-  std::ranges::stable_partition(holders, [](const Holder& holder) { return !holder.is_stuck; });
-  for (Holder& holder : holders) {
-    // Parts of different epochs do not fit together. It may have got this one since it was asked.
-    if (holder.told && holder.epoch() < before->epoch) holder.told = ask(client, holder, {});
-    if (holder.told && holder.epoch() < before->epoch) {
-      holder.told = std::unexpected("it is in epoch " + std::to_string(holder.epoch()) + ", not " +
-                                    std::to_string(before->epoch));
-    } else if (holder.is_stuck && missing_parts(before->saved.table, present).empty()) {
-      holder.told = std::unexpected("it waits for its disk");
-    } else if (holder.is_stuck && holder.told) {
-      print("waits up to " + std::to_string(kCreateTimeoutS / 60) + " min for the disk of " +
-                holder.name + ", whose part is needed\n",
-            stderr);
-    }
-    if (holder.told) {
-      std::vector<std::string> words{"CREATE", name};
-      if (holder.told->value("takes_id", Json()) == true) words.insert(words.end(), {"ID", id});
-      holder.told = ask(client, holder, words);
-      // All runs ask the members in one order, so of two with the same name one goes on.
-      if (!holder.told && holder.told.error().ends_with("exists already")) {
-        // A part where this run has failed may be of the other one.
-        for (Holder& other : holders) other.may_have_made &= other.told.has_value();
-        return std::unexpected("another run makes a backup '" + name + "' just now");
-      }
-      holder.may_have_made = true;
-    }
-    if (interrupted != 0) return std::unexpected("interrupted");
-    if (holder.epoch() > before->epoch) return std::unexpected(kChangedWords);
-    if (holder.told) {
-      present.push_back(holder.name);
-      if (holder.told->value("is_damaged", Json()) == true) {
-        warning += holder.name + " cannot read all of its data: its part is damaged likewise\n";
-      }
-    } else {
-      absent += (absent.empty() ? "" : "; ") + holder.name + ": " + holder.told.error();
-    }
-  }
-  if (!missing_parts(before->saved.table, present).empty()) return std::unexpected(absent);
-  const auto after = fetch_ring(client);
-  if (!after) return std::unexpected(after.error());
-  if (after->epoch != before->epoch) return std::unexpected(kChangedWords);
-  if (!absent.empty()) {
-    warning += "it is whole without the part of " + absent + "\n";
-  }
-  return {};
 }
 
 void print_parts(const std::vector<Holder>& holders, const std::string& name) {
@@ -305,7 +174,7 @@ Outcome backup(Client& client, std::string name, std::optional<size_t> keep, boo
   // What there is of it is deleted before the tool ends.
   for (const int signal : {SIGINT, SIGTERM, SIGHUP}) std::signal(signal, on_interrupt);
   std::string warning;
-  if (const Outcome made = create_parts(client, *holders, name, warning); !made) {
+  if (const Outcome made = make_parts(client, *holders, name, interrupted, warning); !made) {
     std::erase_if(*holders, [](const Holder& holder) { return !holder.may_have_made; });
     for (Holder& holder : *holders) {
       if (!holder.told)
@@ -329,7 +198,9 @@ Outcome backup(Client& client, std::string name, std::optional<size_t> keep, boo
   } else {
     print("backup " + name + "\n\n");
     print_parts(*holders, name);
-    print(warning + "\nEach part lies on its member's disk: copy them to another place.\n");
+    print(
+        warning +
+        "\nEach part was read back, and lies on its member's disk: copy them to another place.\n");
   }
   if (!failures.empty()) return std::unexpected("an old backup is left" + failures);
   return {};

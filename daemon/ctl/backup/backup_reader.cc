@@ -144,7 +144,8 @@ std::expected<void, std::string> BackupReader::visit(uint64_t lead_ms,
         });
     if (!read.ok()) {
       return std::unexpected(
-          "the backup cannot be read to its end (start again with --merge and without the damaged "
+          "the backup cannot be read to its end (start again with --merge or --overwrite, and "
+          "without the damaged "
           "part, if the others are enough): " +
           read.message());
     }

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdio>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <thread>
@@ -17,6 +18,7 @@
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/counted.h"
 #include "daemon/ctl/files.h"
+#include "daemon/node/base/glob.h"
 #include "storage/collection.h"
 
 namespace torc::ctl {
@@ -28,7 +30,8 @@ constexpr size_t kWrittenBytesAtOnce = 4 << 20;
 constexpr auto kWriteTimeMax = std::chrono::seconds(5);
 constexpr auto kProgressInterval = std::chrono::seconds(1);
 // A restored value counts as written so long before the cluster was asked for its key. So a
-// client's write that came in between wins, even if the clocks of the daemons differ.
+// client's write that came in between wins, even if the clocks of the daemons differ. Not so with
+// --overwrite, whose writes are as new as any.
 constexpr long long kHeadStartMs = 10'000;
 
 using Command = std::vector<std::string>;
@@ -68,10 +71,15 @@ bool is_beyond_limits(const Command& command, std::string_view error) {
 // Writes keys in groups, each after asking which of them the cluster has.
 class Restorer {
  public:
-  explicit Restorer(Client& client) : client_(client) {}
+  Restorer(Client& client, const RestoreOptions& options)
+      : client_(client), overwrites_(options.overwrites), pattern_(options.pattern) {}
 
   Outcome add(const BackupKey& key) {
-    if (key.is_script) return load(key.values.front());
+    if (key.is_script) return pattern_ ? Outcome() : load(key.values.front());
+    if (pattern_ && !pattern_->matches(key.key)) {
+      ++unmatched_;
+      return {};
+    }
     for (const std::string& value : key.values) bytes_ += value.size();
     bytes_ += key.key.size();
     group_.push_back(
@@ -95,9 +103,13 @@ class Restorer {
         ++expired_;
         continue;
       }
-      if ((*types)[i] != "none") {
+      key.is_there = (*types)[i] != "none";
+      if (key.is_there && !overwrites_) {
         ++kept_;
         continue;
+      }
+      if (key.is_there && key.is_causal != ((*types)[i] == "causal")) {
+        if (Outcome removed = remove(key.key, !key.is_causal); !removed) return removed;
       }
       const auto at_ms =
           key.expires_at_ms == 0 ? 0LL : lead.added_to(static_cast<long long>(key.expires_at_ms));
@@ -109,7 +121,11 @@ class Restorer {
     bytes_ = 0;
     if (const Outcome done = write(std::move(writes)); !done) return done;
     std::erase_if(written, [this](const Key& key) { return refused_.contains(key.key); });
-    if (const Outcome done = count(written); !done) return done;
+    if (overwrites_) {
+      count_overwritten(written);
+    } else if (const Outcome done = count(written); !done) {
+      return done;
+    }
     show_progress();
     return {};
   }
@@ -117,16 +133,22 @@ class Restorer {
   std::string summary() const {
     std::string words = "restored " + std::to_string(restored_) + " keys" +
                         (scripts_ > 0 ? " and " + counted(scripts_, "script") : "") + "\n";
+    if (overwrites_)
+      words += std::to_string(replaced_) + " of the keys have replaced one in the cluster\n";
+    const size_t without_left = words.size();
     const auto left = [&words](size_t keys, const char* why) {
       if (keys > 0) words += "left " + std::to_string(keys) + " " + why + "\n";
     };
-    left(kept_, "as they are in the cluster: a restore replaces no key");
+    left(kept_, overwrites_
+                    ? "as they are in the cluster: clients have just made them keys of another kind"
+                    : "as they are in the cluster: only --overwrite replaces a key");
+    left(unmatched_, "that do not match");
     left(expired_, "that have expired");
     left(deleted_,
          "deleted: they were deleted in the last ten seconds, or while versions were ahead, "
          "as after wrong clocks or many restarts");
     left(refused_.size(), "that the cluster has refused");
-    return words;
+    return words.size() == without_left ? words + "left none\n" : words;
   }
 
   // An error unless the cluster has all that has not expired.
@@ -149,6 +171,7 @@ class Restorer {
     std::vector<std::string> values;
     uint64_t expires_at_ms;
     storage::ValueType type;
+    bool is_there = false;  // in the cluster, before the restore
 
     bool has_expired(long long now_ms) const {
       return expires_at_ms != 0 && expires_at_ms <= static_cast<uint64_t>(now_ms);
@@ -203,7 +226,55 @@ class Restorer {
     return {};
   }
 
-  static Command write_of(Key& key, long long now_ms, long long expires_at_ms) {
+  void count_overwritten(const std::vector<Key>& written) {
+    for (const Key& key : written) {
+      const bool is_kept = of_other_kind_.contains(key.key);
+      ++(is_kept ? kept_ : restored_);
+      if (!is_kept && key.is_there) ++replaced_;
+    }
+    of_other_kind_.clear();
+  }
+
+  // No write turns a causal key into an ordinary one, or the reverse.
+  Outcome remove(const std::string& key, bool is_causal) {
+    std::vector<Command> deletion{Command{is_causal ? "TORC.DELV" : "DEL", key}};
+    if (Outcome seen = set_contexts(deletion); !seen) return seen;
+    if (is_causal && deletion.front().size() == 2) return {};  // it is an ordinary key by now
+    const auto replies = ask_with_retries(client_, views_of(deletion));
+    if (!replies) return std::unexpected(replies.error());
+    const redisReply& reply = *replies->front();
+    if (reply.type != REDIS_REPLY_ERROR || text_of(reply).starts_with("WRONGTYPE")) return {};
+    return std::unexpected(std::string(text_of(reply)));
+  }
+
+  // Has the commands on causal keys replace the values that these have now.
+  Outcome set_contexts(std::vector<Command>& commands) {
+    std::vector<Command*> causal;
+    std::vector<Command> questions;
+    for (Command& command : commands) {
+      if (command.front() != "TORC.SETV" && command.front() != "TORC.DELV") continue;
+      causal.push_back(&command);
+      questions.push_back({"TORC.GETV", command[1]});
+    }
+    if (causal.empty()) return {};
+    const auto replies = ask_with_retries(client_, views_of(questions));
+    if (!replies) return std::unexpected(replies.error());
+    for (size_t i = 0; i < causal.size(); ++i) {
+      const redisReply& reply = *(*replies)[i];
+      if (reply.elements == 0) {
+        if (text_of(reply).starts_with("WRONGTYPE")) continue;  // as the command will be told
+        return std::unexpected(std::string(text_of(reply)));
+      }
+      Command& command = *causal[i];
+      const size_t at = command.front() == "TORC.SETV" ? 3 : 2;
+      if (at == command.size() || command[at] != "CONTEXT")
+        command.insert(command.begin() + static_cast<std::ptrdiff_t>(at), {"CONTEXT", ""});
+      command[at + 1] = text_of(*reply.element[0]);
+    }
+    return {};
+  }
+
+  Command write_of(Key& key, long long now_ms, long long expires_at_ms) const {
     Command command{key.is_causal ? "TORC.SETV" : "TORC.SET", key.key,
                     std::move(key.values.front())};
     if (key.is_causal) {
@@ -215,7 +286,7 @@ class Restorer {
     }
     if (key.type != storage::ValueType::kString)
       command.insert(command.end(), {"TYPE", std::string(storage::name_of(key.type))});
-    command.insert(command.end(), {"AT", std::to_string(now_ms - kHeadStartMs)});
+    if (!overwrites_) command.insert(command.end(), {"AT", std::to_string(now_ms - kHeadStartMs)});
     if (expires_at_ms != 0) command.insert(command.end(), {"PXAT", std::to_string(expires_at_ms)});
     return command;
   }
@@ -223,6 +294,7 @@ class Restorer {
   // What fails is written again after a while, unless a second attempt could not go better.
   Outcome write(std::vector<Command> commands) {
     for (int tries = 1; !commands.empty(); ++tries) {
+      if (Outcome seen = overwrites_ ? set_contexts(commands) : Outcome(); !seen) return seen;
       const auto replies = client_.run_all(views_of(commands));
       std::vector<Command> failed;
       if (!replies) {
@@ -254,7 +326,7 @@ class Restorer {
       }
       if (!failed.empty()) {
         std::this_thread::sleep_for(replies ? kRetryDelay : kWriteTimeMax);
-        if (const Outcome left = drop_written(failed); !left) return left;
+        if (const Outcome left = overwrites_ ? Outcome() : drop_written(failed); !left) return left;
       }
       commands = std::move(failed);
     }
@@ -287,10 +359,14 @@ class Restorer {
   }
 
   Client& client_;
+  const bool overwrites_;
+  const std::optional<node::Glob> pattern_;
   std::vector<Key> group_;
   size_t bytes_ = 0;  // of the group
   size_t restored_ = 0;
+  size_t replaced_ = 0;  // of these
   size_t kept_ = 0;
+  size_t unmatched_ = 0;
   size_t expired_ = 0;
   size_t deleted_ = 0;
   size_t scripts_ = 0;
@@ -304,14 +380,19 @@ class Restorer {
 }  // namespace
 
 Outcome restore(Client& client, const RestoreOptions& options) {
+  if (options.pattern && options.pattern->size() > node::kPatternBytesMax) {
+    return std::unexpected("a pattern has at most " + std::to_string(node::kPatternBytesMax) +
+                           " bytes");
+  }
   const auto backup = BackupReader::open(options.dirs, options.is_partial);
   if (!backup) return std::unexpected(backup.error());
-  if (!options.merges) {
+  if (!options.merges && !options.overwrites) {
     const auto status = fetch_status(client);
     if (!status) return std::unexpected(status.error());
     constexpr const char* kAdvice =
         ": keys that were deleted since the backup would come back. --merge restores all keys that "
-        "the cluster does not have, and so resumes a restore that was interrupted";
+        "the cluster does not have, and so resumes a restore that was interrupted. --overwrite "
+        "also replaces those that it has";
     if (status->value("cluster_id", std::string()) == backup->cluster_id()) {
       return std::unexpected(std::string("this is the cluster that the backup is of") + kAdvice);
     }
@@ -321,7 +402,7 @@ Outcome restore(Client& client, const RestoreOptions& options) {
   }
   const uint64_t lead_ms = options.ignores_lead ? 0 : backup->lead_ms();
   print(lead_warning(lead_ms, "restore into an empty cluster with --ignore-lead"), stderr);
-  Restorer restorer(client);
+  Restorer restorer(client, options);
   const ResumeAdvice advice(options.typed, static_cast<int>(kWriteTimeMax.count()));
   const auto advised = [&advice](const Outcome& written) -> Outcome {
     if (written) return {};

@@ -38,7 +38,7 @@ std::string shell_word(const std::string& word) {
 ResumeAdvice::ResumeAdvice(std::vector<std::string> typed, int wait_s)
     : words_("What is restored stays. To resume, wait " + std::to_string(wait_s) +
              " s for the last writes, and run:\n ") {
-  if (std::ranges::count(typed, "--merge") == 0) {
+  if (std::ranges::count(typed, "--merge") + std::ranges::count(typed, "--overwrite") == 0) {
     typed.insert(std::ranges::find(typed, "--"), "--merge");
   }
   for (const std::string& word : typed) words_ += " " + shell_word(without_passwords(word));

@@ -12,6 +12,7 @@ namespace torc::ctl {
 StoredKeys::Outcome StoredKeys::add(std::string_view key, const storage::RecordView& record) {
   if (storage::is_reserved(key)) {
     if (storage::is_slot_key(key)) note_decision(record.value);
+    if (storage::is_staged_key(key)) staged_.emplace(key, record.value);
     return {};
   }
   if (!record.lock.empty()) {
@@ -36,16 +37,20 @@ void StoredKeys::note_decision(std::string_view value) {
       decision.state() != pb::Decision::COMMITTED) {
     return;
   }
-  for (pb::Decision::Key& key : *decision.mutable_keys()) {
-    if (key.has_written())
-      committed_[{decision.lock(), key.name()}] = std::move(*key.mutable_written());
+  for (const pb::Decision::Key& key : decision.keys()) {
+    if (key.has_written()) committed_[{decision.lock(), key.name()}] = key;
   }
 }
 
 StoredKeys::Outcome StoredKeys::finish() {
   for (const auto& [key, locked] : locked_) {
     const auto committed = committed_.find({locked.lock, key});
-    const pb::Written& state = committed != committed_.end() ? committed->second : locked.before;
+    pb::Written state = committed != committed_.end() ? committed->second.written() : locked.before;
+    if (committed != committed_.end() && !committed->second.staged_at().empty()) {
+      auto staged = staged_.extract(committed->second.staged_at());
+      if (staged.empty()) return std::unexpected("a value of a committed transaction is missing");
+      state.set_value(std::move(staged.mapped()));
+    }
     if (!state.has_value()) continue;
     const auto type = static_cast<storage::ValueType>(state.type());
     if (Outcome visited = visit(key, state.value(), type, state.expires_at_ms()); !visited)

@@ -38,8 +38,9 @@ class StoredKeys {
 
   const uint64_t lead_ms_;
   const BackupReader::Visitor& visitor_;
-  std::map<std::string, Locked> locked_;                                  // by key
-  std::map<std::pair<std::string, std::string>, pb::Written> committed_;  // by lock and key
+  std::map<std::string, Locked> locked_;                                        // by key
+  std::map<std::pair<std::string, std::string>, pb::Decision::Key> committed_;  // by lock and key
+  std::map<std::string, std::string> staged_;
 };
 
 }  // namespace torc::ctl

@@ -26,6 +26,7 @@ enum class Verb : uint8_t {
   kAsk,      // for a promise, and what is stored
   kRenew,    // the lock of a promise; not answered
   kRelease,  // likewise
+  kCheck,    // releases, and is refused if a store would be
   kStore,    // obeys the promise
   kSettle,   // the same, and changes nothing, so it may use the disk's reserve
   kWeak,     // passes any promise: the last writer wins
@@ -40,7 +41,8 @@ constexpr bool carries_record(Verb verb) {
 // The key follows, and then the record.
 struct RequestHead {
   RoundId round = 0;
-  // kAsk, kRenew, kRelease: the ballot (HLC).
+  // kRead: a count of the owner's writes, after which the key is to be steady; 0: none.
+  // kAsk, kRenew, kRelease, kCheck: the ballot (HLC).
   // kStore, kSettle: it builds on a value that expires then, and is refused if that is past for
   // ever here; 0: never.
   // kRepair: the record was read from replicas that were all closed up to here (purge_fence.h).
@@ -51,6 +53,7 @@ struct RequestHead {
   Verb verb = Verb::kRead;
   storage::Wanted wanted = storage::Wanted::kWhole;  // kIfTyped: a blind write asks
   uint8_t may_retry = 0;  // kAsk: should its store be refused, it needs the log of the key
+  uint8_t holds = 0;      // kAsk: its lock stops reads, too; kRead: such a hold stops it
 };
 
 // The record, or its head, follows.
@@ -59,6 +62,7 @@ struct ReplyHead {
     kOk,
     kRefused,   // by a promise, the floor, the fence or the time; the reply's clock is above these
     kMustRead,  // the key is not for a blind or weak write. An ask has its promise all the same
+    kHeld,      // an ask for a hold would have to wait; a read has met a hold that has lapsed
     kLater,     // nothing was done: the epochs differ, the disk is in doubt, or a queue is full
     kDiskFull,
     kFailed,  // storage has, or the entry is invalid
@@ -68,6 +72,8 @@ struct ReplyHead {
   uint32_t kept_bytes = 0;    // that follow; none if not even the head may
   Status status = kOk;
   uint8_t existed = 0;  // of a weak deletion: the key had a value
+  // Of a read: the key may have been written since its count. Of an ask: a lapsed hold is on it.
+  uint8_t is_unsteady = 0;
 };
 
 #pragma pack(pop)

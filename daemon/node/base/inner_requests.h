@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <map>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -48,7 +49,7 @@ class InnerRequests final : public Part {
 
   Deadlines& deadlines_;
   std::vector<Asked> asked_;
-  std::map<RequestId, Then> running_;
+  std::unordered_map<RequestId, Then> running_;
   std::vector<std::pair<RequestId, Reply>> replies_;
   std::map<uint64_t, Timer> timers_;
   uint32_t last_request_ = 0;

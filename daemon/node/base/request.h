@@ -1,5 +1,5 @@
 // Request and Reply: what a client can ask of a Node, and the answers, independent of any wire
-// format. resp/session.h splits MGET and the like into one request for each key. Plain values.
+// format. Plain values.
 #pragma once
 
 #include <chrono>
@@ -60,6 +60,13 @@ inline bool takes(ValueKind wanted, bool is_causal) {
   return wanted == ValueKind::kAny || is_causal == (wanted == ValueKind::kCausal);
 }
 
+// Of a request on one key. Those of a connection that are given at once form a pipeline, and happen
+// in their order. Any but the first can be answered by a ReturnedReply; then all behind it are.
+struct Chain {
+  bool has_next = false;    // another one follows at once
+  bool is_counted = false;  // it was returned, and the metrics have it already
+};
+
 // Of a causal key, the answer is a CausalReply.
 struct GetRequest {
   std::string key;
@@ -67,6 +74,7 @@ struct GetRequest {
   ValueKind wanted = ValueKind::kPlain;
   size_t bytes_max = 0;   // if the record has more, the answer is a LargeReply; 0: any
   uint32_t commands = 1;  // of clients, that it stands for
+  Chain chain{};
 };
 
 struct PutRequest {
@@ -84,6 +92,7 @@ struct PutRequest {
   // are to have it.
   std::optional<storage::Version> kept_under{};
   uint32_t commands = 1;  // as in GetRequest
+  Chain chain{};
 
   bool only_sets() const { return !tombstone && !written_at_ms && !kept_under; }
   // Whether `later`, if both wait at once, may stand for this write: it fails for the same reasons.
@@ -100,6 +109,7 @@ struct CausalPutRequest {
   std::vector<std::string> values;  // all are written, or none; empty: a deletion
   std::string context;              // of a CausalReply; empty: nothing was seen
   bool is_oversize = false;         // see kOversizeFactor
+  Chain chain{};
 };
 
 // Steps on one key that happen together and exactly once, whatever else happens to it meanwhile.
@@ -108,13 +118,16 @@ struct AtomicRequest {
   std::string key;
   pb::AtomicCommand command;
   Level level{};  // a majority at least
+  Chain chain{};
 
   static constexpr size_t kStepBytes = 256;  // of memory, about, beside its values
 };
 
 // The same on several keys, or on none (transactions/README.md). Answered by an AtomicReply.
 struct TransactionRequest {
-  static constexpr size_t kKeysMax = 1024;
+  static constexpr size_t kKeysMax = 100'000;
+  static constexpr size_t kKeyBytesMax = 8 << 20;  // of all keys
+  static constexpr size_t kBytesMax = 64 << 20;    // of the values that it reads, or writes
 
   struct Key {
     std::string name;
@@ -288,7 +301,11 @@ struct RepairRequest {
 // TORC.BACKUP: of this daemon alone.
 struct BackupRequest {
   storage::BackupStep step{};
-  int64_t id = 0;  // to create: the same in all parts of one backup; 0: none
+  int64_t id = 0;  // of a hold, and of the parts that are created under it; 0: none
+  // Instead of the step: holds the writes for so long at most. Zero releases them.
+  std::optional<uint32_t> hold_ms{};
+
+  static constexpr uint32_t kHoldMsMax = 1500;  // transactions abort each other after 2 s
 };
 
 using Request =
@@ -314,6 +331,16 @@ auto* command_of(MaybeConstRequest& request) {
                                   : nullptr;
 }
 
+// Null unless it is a request on one key.
+template <typename MaybeConstRequest>
+auto* chain_of(MaybeConstRequest& request) {
+  if (auto* const get = std::get_if<GetRequest>(&request)) return &get->chain;
+  if (auto* const put = std::get_if<PutRequest>(&request)) return &put->chain;
+  if (auto* const atomic = std::get_if<AtomicRequest>(&request)) return &atomic->chain;
+  auto* const causal = std::get_if<CausalPutRequest>(&request);
+  return causal != nullptr ? &causal->chain : nullptr;
+}
+
 struct GetReply {
   bool found = false;
   std::string record;          // encoded; holds the value when found, else a tombstone or nothing
@@ -326,6 +353,7 @@ struct GetReply {
   // For WATCH, both HLCs: the last change of the key, 0 if none is known; this daemon's clock.
   uint64_t changed = 0;
   uint64_t read_at = 0;
+  bool is_steady = false;  // as in coordinator/groups.h
 
   std::string_view value() const { return std::string_view(record).substr(value_offset); }
 };
@@ -333,6 +361,11 @@ struct GetReply {
 // Nothing was read, since it takes a permit for so many bytes.
 struct LargeReply {
   size_t bytes = 0;
+};
+
+// Nothing has happened: it is to be sent again when those before it in its pipeline are answered.
+struct ReturnedReply {
+  std::shared_ptr<Request> request;
 };
 
 struct CausalReply {
@@ -428,8 +461,14 @@ inline ErrorReply no_time_error() {
           "a value has a lifetime, and this daemon has heard too few clocks to tell the time"};
 }
 
-using Reply =
-    std::variant<GetReply, CausalReply, PutReply, AtomicReply, ScanReply, OwnersReply, IntegerReply,
-                 TextReply, ErrorReply, LargeReply, HotKeysReply, SubscribeReply, MessageReply>;
+using Reply = std::variant<GetReply, CausalReply, PutReply, AtomicReply, ScanReply, OwnersReply,
+                           IntegerReply, TextReply, ErrorReply, LargeReply, HotKeysReply,
+                           SubscribeReply, MessageReply, ReturnedReply>;
+
+// Else its request is to be sent again.
+inline bool is_final(const Reply& reply) {
+  return !std::holds_alternative<LargeReply>(reply) &&
+         !std::holds_alternative<ReturnedReply>(reply);
+}
 
 }  // namespace torc::node

@@ -38,6 +38,11 @@ enum class Rule : uint8_t {
   kAskAfterAbsent,      // a record counts against an owner that has none if it was read later
   kEndIsWritten,        // a value counts as expired once that is stored, or no renewal can be
   kRenewInTime,         // an owner takes no renewal of a value that is past there for ever
+  kHoldAll,             // a pipeline stores nothing before it holds all its keys
+  kReadsWait,           // a read waits for a hold, and passes one that has lapsed only by a write
+  kCheckUnchanged,  // a key that a pipeline has not changed is released by a check of its promise
+  kRetryUnderHold,  // a command of a pipeline runs again only if nothing has passed its hold
+  kSteadyReads,     // reads count as one moment only if no key was written since
   // Of garbage (storage/garbage.h):
   kPreferBytes,  // of one value, a reader takes the copy that has not shed its bytes
   // Of transactions (transactions/README.md):
@@ -48,7 +53,7 @@ enum class Rule : uint8_t {
   kKeepDecision,      // a decision stays until all its locks are gone
   kLockHoldsExpiry,   // a locked key does not expire
 };
-constexpr uint8_t kRules = 36;
+constexpr uint8_t kRules = 41;
 
 class RuleSet {
  public:

@@ -102,6 +102,17 @@ void Runtime::stop_damaged(const std::string& why) {
   env.stop(ExitCode::kFailed, why + ". " + std::string(storage::kDamageAdvice));
 }
 
+void Runtime::submit_or_hold(storage::StorageRequest request) {
+  if (storage::lane_of(request) != storage::Lane::kWrites) return env.submit(std::move(request));
+  held_writes_.push_back(std::move(request));
+}
+
+void Runtime::release_writes() {
+  holds_writes_ = false;
+  for (storage::StorageRequest& request : std::exchange(held_writes_, {}))
+    env.submit(std::move(request));
+}
+
 void Runtime::complete(storage::StorageResult& result) {
   const uint64_t asker = result.tag >> kCookieBits;
   assert(asker < askers_.size());

@@ -130,19 +130,27 @@ class Runtime {
   static constexpr int kCookieBits = 56;
   template <typename Op>
   void submit(Part& part, uint64_t cookie, Op op) {
+    if (holds_writes_) return submit_or_hold({tag_of(part) | cookie, std::move(op)});
     env.submit({tag_of(part) | cookie, std::move(op)});
   }
+  // Between these two, requests for the lane of writes wait here, in order. To the parts that is a
+  // slow disk, so their own limits bound what waits. For the BackupDesk.
+  void hold_writes() { holds_writes_ = true; }
+  void release_writes();
   // Hands a completion to the part that submitted the request.
   void complete(storage::StorageResult& result);
 
  private:
   uint64_t tag_of(Part& part);
+  void submit_or_hold(storage::StorageRequest request);
 
   const ClusterState& cluster_;
   const TimeState& time_;
   const DiskState& disk_;
   Instant next_client_warning_{};
   std::vector<Part*> askers_{};  // parts that use storage, by first request
+  bool holds_writes_ = false;
+  std::vector<storage::StorageRequest> held_writes_{};
 };
 
 }  // namespace torc::node

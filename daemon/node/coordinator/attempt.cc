@@ -8,15 +8,38 @@
 #include "daemon/node/time/clock_alarms.h"
 
 namespace torc::node {
+namespace {
 
 using storage::Wanted;
 
+// The command keeps its key, for the release.
+ReturnedReply returned(Command& command) {
+  std::string key = command.key();
+  return std::visit(
+      [&]<typename Kind>(Kind& asked) {
+        ReturnedReply reply;
+        if constexpr (std::is_constructible_v<Request, Kind>) {
+          reply.request = std::make_shared<Request>(std::move(asked));
+          asked = {};
+          asked.key = std::move(key);
+        }
+        return reply;
+      },
+      command.request);
+}
+
+}  // namespace
+
 // ---- From round to round
+
+void Attempt::enqueue(Command&& command) {
+  context_.commands += command.as<HealRequest>() == nullptr;
+  commands_.push_back(std::move(command));
+}
 
 void Attempt::add(Command&& command, Mode mode) {
   assert(is_idle() || (mode == Mode::kWrite && mode_ == mode));
-  context_.commands += command.as<HealRequest>() == nullptr;
-  commands_.push_back(std::move(command));
+  enqueue(std::move(command));
   if (!is_idle()) return;
   mode_ = mode;
   begin();
@@ -27,11 +50,11 @@ void Attempt::begin() {
   if (std::exchange(is_beginning_, true)) return;
   do {
     level_ = commands_.front().level();
-    taken_ = 1;
+    taken_ = group_ != nullptr ? commands_.size() : 1;
     tries_ = 0;
     began_ = now();
     extended_until_ = {};
-    must_read_ = false;
+    must_read_ = is_steady_ = false;
     start_round();
   } while (is_idle() && !commands_.empty());
   is_beginning_ = false;
@@ -39,13 +62,15 @@ void Attempt::begin() {
 
 void Attempt::take_more() {
   constexpr size_t kCommandsMax = 1024;
-  if (!sent_.empty()) return;
+  if (!sent_.empty() || group_ != nullptr || hold_ != 0) return;
   while (taken_ < std::min(commands_.size(), kCommandsMax) && commands_[taken_].level() == level_)
     ++taken_;
 }
 
 void Attempt::start_round() {
   release();
+  for_each_of(std::exchange(held_by_, 0),
+              [this](uint32_t owner) { holders_.push_back(round_.link(owner).member); });
   const HealRequest* const healed = heal();
   round_.address(context_.cluster.view->partition_of(key()),
                  mode_ == Mode::kRead ? Rule::kJointReads : Rule::kJointWrites,
@@ -55,6 +80,7 @@ void Attempt::start_round() {
   take_more();
   early_ = taken_;
   were_absent_ = 0;
+  if (!has_kept_hold()) return fail_in_order();
   if (!has_enough_owners() || (mode_ != Mode::kRead && !take_ballot())) return;
   const auto commands = std::span(commands_).first(taken_);
   const bool is_blind = !must_read_ && sent_.empty() && are_all_blind();
@@ -161,6 +187,10 @@ void Attempt::on_answer(NodeId from, const ReplyHead& head, std::string_view rec
       if (stage_ != Stage::kAsking || wanted_ != Wanted::kIfTyped) return;
       must_read_ = true;
       return ask_first(Wanted::kHead);
+    case ReplyHead::kHeld:
+      if (mode_ == Mode::kRead) return go_on_with_ballot();
+      if (group_ != nullptr) give_way(first_place());
+      return;
     case ReplyHead::kRefused:
       round_.refused |= bit;
       // The owners that are left may be silent, and others wait for this attempt's locks.
@@ -198,6 +228,10 @@ void Attempt::on_wake() {
   });
   if (!drop_overdue()) return;
   if (stage_ == Stage::kWaiting) return start_round();
+  if (stage_ == Stage::kHolding) {
+    group_->is_impatient = true;
+    return note_group();
+  }
   round_.judge_liveness();
   wake_after(lacks_time_ || round_.later != 0 ? retry_delay_ : kResendAfter);
   retry_delay_ = std::min(2 * retry_delay_, kResendAfter);
@@ -238,7 +272,7 @@ void Attempt::on_view_changed() {
     return start_round();
   const ReplicaSet answered = round_.answered;
   const Stage stage = stage_;
-  if (stage == Stage::kAsking) return start_round();
+  if (stage != Stage::kStoring) return start_round();
   round_.address(round_.partition(), Rule::kJointWrites);
   quorum_ = round_.majority();
   round_.asked = round_.answered = answered & round_.all();
@@ -273,22 +307,38 @@ void Attempt::on_peer_lost(const Address& peer) {
 // ---- The end
 
 void Attempt::deliver(std::vector<Outcome>& outcomes) {
-  const size_t count = outcomes.size();
+  size_t count = outcomes.size();
+  const bool is_stopped = outcomes.back().is_obstructed();
+  const uint32_t pipeline = is_stopped ? commands_[count - 1].pipeline : 0;
   for (size_t i = 0; i < count; ++i) deliver(commands_[i], std::move(outcomes[i]));
+  for (; pipeline != 0 && count < commands_.size() && commands_[count].pipeline == pipeline;
+       ++count)
+    deliver(commands_[count], {.way = Outcome::Way::kReturned});
   end(count);
 }
 
 void Attempt::deliver(Command& command, Outcome&& outcome) {
   if (command.is_answered) return;
-  if (!outcome.lock.empty()) {
-    // The key is still needed for the release.
-    return context_.locked.push_back({command, std::move(outcome)});
-  }
+  if (command.reads == nullptr) return context_.pass_on(command, std::move(outcome));
+  outcome.is_steady |= is_steady_ || !runtime_.keeps(Rule::kSteadyReads);
+  if (auto* const read = outcome.reply ? std::get_if<GetReply>(&*outcome.reply) : nullptr)
+    read->is_steady = outcome.is_steady && outcome.lock.empty();
+  const std::shared_ptr<ReadGroup> group = std::move(command.reads);
+  group->add(command, std::move(outcome),
+             [this](Command& read, Outcome&& its) { context_.pass_on(read, std::move(its)); });
+}
+
+void AttemptContext::pass_on(Command& command, Outcome&& outcome) {
+  if (outcome.is_obstructed()) command.pipeline = command.place = 0;
+  // The key is still needed for the release.
+  if (!outcome.lock.empty()) return locked.push_back({command, std::move(outcome)});
+  if (outcome.way == Outcome::Way::kNeedsBallot) return need_ballot.push_back(std::move(command));
+  if (outcome.way == Outcome::Way::kReturned) return runtime.reply(command.id, returned(command));
   if (command.as<HealRequest>() != nullptr)
-    return runtime_.reply(command.id, *std::move(outcome.reply));
+    return runtime.reply(command.id, *std::move(outcome.reply));
   const bool is_strict = std::holds_alternative<ErrorReply>(*outcome.reply) &&
-                         exceeds_majority(command.level(), *context_.cluster.view);
-  runtime_.answer(command.id, *std::move(outcome.reply), command.deadline, is_strict);
+                         exceeds_majority(command.level(), *cluster.view);
+  runtime.answer(command.id, *std::move(outcome.reply), command.deadline, is_strict);
 }
 
 void Attempt::end_heal(ReplicaSet equal) {
@@ -307,7 +357,8 @@ void Attempt::go_on_with_ballot() {
     mode_ = Mode::kWrite;
     return start_round();
   }
-  context_.need_ballot.push_back(std::move(commands_.front()));
+  is_steady_ = false;
+  deliver(commands_.front(), {.way = Outcome::Way::kNeedsBallot});
   end(1);
 }
 
@@ -315,7 +366,7 @@ void Attempt::fail(const ErrorReply& error) {
   if (!sent_.empty() && stage_ == Stage::kStoring && (round_.answered != 0 || round_.full == 0))
     note_missed();
   for (Command& command : std::span(commands_).first(taken_))
-    deliver(command, {failure_of(command, error)});
+    deliver(command, {.reply = failure_of(command, error), .is_steady = true});
   end(taken_);
 }
 
@@ -327,6 +378,12 @@ ErrorReply Attempt::failure_of(const Command& command, const ErrorReply& error) 
 
 void Attempt::end(size_t count) {
   release();
+  if (group_ != nullptr || hold_ != 0) {
+    leave_group();
+    hold_ = held_by_ = 0;
+    holders_.clear();
+    held_run_ = {};
+  }
   if (heal() == nullptr) context_.commands -= count;
   commands_.erase(commands_.begin(), commands_.begin() + static_cast<std::ptrdiff_t>(count));
   sent_.clear();
@@ -363,7 +420,7 @@ bool Attempt::drop_overdue() {
   // The round goes on for the others. If it began anew, the next deadline could end it again.
   for (Command& command : taken) {
     if (is_in_time(command)) continue;
-    deliver(command, {failure_of(command, overdue_error(command))});
+    deliver(command, {.reply = failure_of(command, overdue_error(command)), .is_steady = true});
     command.is_answered = true;
   }
   if (!sent_.empty()) return true;

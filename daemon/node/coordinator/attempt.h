@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -13,6 +14,7 @@
 #include "daemon/node/base/missed_writes.h"
 #include "daemon/node/coordinator/command.h"
 #include "daemon/node/coordinator/copies.h"
+#include "daemon/node/coordinator/groups.h"
 #include "daemon/node/coordinator/round.h"
 #include "daemon/node/coordinator/run.h"
 #include "daemon/node/coordinator/stand_ins.h"
@@ -44,10 +46,14 @@ struct AttemptContext {
   MissedWrites& missed;
   // Something has changed in this slot that the Coordinator has not caused.
   std::function<void(uint32_t slot)> on_changed;
-  uint64_t rounds = 0;                  // ever begun, from a random number on
-  size_t commands = 0;                  // without an answer, but for heals
-  std::vector<Command> need_ballot{};   // reads and weak writes that go on as ordinary writes
-  std::vector<LockedCommand> locked{};  // for the LockResolver
+  uint64_t rounds = 0;                   // ever begun, from a random number on
+  size_t commands = 0;                   // without an answer, but for heals
+  std::vector<Command> need_ballot{};    // reads and weak writes that go on as ordinary writes
+  std::vector<CommandOutcome> locked{};  // for the LockResolver
+  std::vector<std::shared_ptr<WriteGroup>> due_groups{};
+
+  // Sends the command on its way, or answers it.
+  void pass_on(Command& command, Outcome&& outcome);
 };
 
 class Attempt {
@@ -64,6 +70,9 @@ class Attempt {
   // The first command begins it. Further ones wait for their turn; REQUIRES: they are on the same
   // key, and both modes are kWrite.
   void add(Command&& command, Mode mode);
+  // Likewise, but an idle one waits for begin_in(); `group` may be null.
+  void enqueue(Command&& command);
+  void begin_in(std::shared_ptr<WriteGroup> group);
   // It has no commands left.
   bool is_idle() const { return stage_ == Stage::kIdle; }
   const std::string& key() const { return commands_.front().key(); }
@@ -81,12 +90,22 @@ class Attempt {
   void on_liveness_changed();
   void on_peer_lost(const Address& peer);
 
+  // ---- In a group
+  bool is_in(const WriteGroup& group) const { return group_.get() == &group; }
+  bool is_holding() const { return stage_ == Stage::kHolding; }
+  uint32_t first_place() const { return commands_.front().place; }
+  // Returns its commands from this place on.
+  void cut_group(uint32_t size, bool goes_alone);
+  // All members hold their keys.
+  void store_held();
+
  private:
   enum class Stage : uint8_t {
     kIdle,
     kWaiting,  // for enough owners to be reachable, or for the clock
     kAsking,   // for promises and records, or for the value of the newest
     kRunning,  // on another thread
+    kHolding,  // until the others of its group have run
     kStoring,
   };
   // A store with an effect. It may count, whatever the owners have answered.
@@ -138,6 +157,18 @@ class Attempt {
   void run(const Copy& base, const RunFacts& facts);
   void run_elsewhere(std::span<const Command> commands, const Copy& base, RunFacts facts);
   void on_run(Run run);
+  void take_run(Run run);
+
+  // ---- In a group
+  void note_group();
+  // The commands from this place on cannot happen at the group's moment.
+  void give_way(uint32_t place);
+  void hold(Run run);
+  void stop_holding();
+  void leave_group();
+  // False: the owners have changed so far that reads can have missed it.
+  bool has_kept_hold();
+  void fail_in_order();
 
   // ---- Store
   void begin_storing(Verb verb, uint64_t time, ReplicaSet owners);
@@ -208,6 +239,15 @@ class Attempt {
   uint64_t closed_highest_ = 0;
   uint64_t floor_lowest_ = 0;
   uint64_t time_lowest_ = 0;  // UINT64_MAX: none knows the time
+
+  ReplicaSet unsteady_ = 0;  // as their ReplyHead says
+  bool is_steady_ = false;   // its read
+
+  std::shared_ptr<WriteGroup> group_;  // until its moment has come
+  Run held_run_;
+  uint64_t hold_ = 0;            // from then on: the ballot of that moment
+  ReplicaSet held_by_ = 0;       // in its round
+  std::vector<NodeId> holders_;  // the same, in later ones
 
   Jobs::Id job_ = 0;
   std::vector<Sent> sent_;

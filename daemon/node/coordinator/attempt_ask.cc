@@ -30,7 +30,7 @@ void Attempt::ask_first(Wanted wanted) {
   closed_highest_ = 0;
   room_ = runtime_.config.summary_bytes_min;
   whole_ = wanted == Wanted::kWhole ? round_.all() : 0;
-  fetched_ = fetching_ = 0;
+  fetched_ = fetching_ = unsteady_ = 0;
   if (mode_ == Mode::kRead) {
     // One owner sends the value. A client with a permit knows that it is large.
     if (const auto* const get = commands_.front().as<GetRequest>())
@@ -52,14 +52,20 @@ void Attempt::ask(ReplicaSet owners) {
     // A daemon that stalls takes its own pauses for slow rounds.
     const Duration lease =
         std::clamp(4 * cycle, kLeaseMin, tries_ == 0 ? kFirstLeaseMax : kLeaseMax);
-    head.lease_ms =
-        lease_ms_of(renewed_at_ != Instant() ? kLeaseMax : lease * (1 << std::min(tries_ / 2, 6u)));
+    head.lease_ms = lease_ms_of(renewed_at_ != Instant() || group_ != nullptr
+                                    ? kLeaseMax
+                                    : lease * (1 << std::min(tries_ / 2, 6u)));
     head.may_retry = are_all_blind() ? 0 : 1;
+    head.holds = group_ != nullptr ? 1 : 0;
     locked_ |= owners;
+  } else {
+    head.holds = heal() == nullptr && quorum_.are_majorities() ? 1 : 0;
   }
+  const ReadGroup* const reads = commands_.front().reads.get();
   round_.asked |= owners;
   round_.later &= ~owners;
   for_each_of(owners, [&](uint32_t owner) {
+    if (reads != nullptr) head.time = reads->writes_at(round_.link(owner).number);
     const bool is_whole = (whole_ >> owner & 1) != 0;
     head.wanted = is_whole ? Wanted::kWhole : std::min(wanted_, Wanted::kHead);
     head.record_bytes = static_cast<uint32_t>(is_whole ? room_ : runtime_.config.summary_bytes_min);
@@ -83,6 +89,7 @@ void Attempt::take_record(uint32_t owner, const ReplyHead& head, std::string_vie
     return;
   }
   round_.answered |= bit;
+  if (head.is_unsteady != 0) unsteady_ |= bit;
   closed_lowest_ = std::min(closed_lowest_, reply.closed());
   closed_highest_ = std::max(closed_highest_, reply.closed());
   floor_lowest_ = std::min(floor_lowest_, reply.expiry_floor());
@@ -153,6 +160,7 @@ void Attempt::conclude_read() {
                           {.time = closed_lowest_, .verb = Verb::kRepair}, key(), held->record);
     });
   }
+  is_steady_ = command.reads != nullptr && majority.is_met_by(held->holders & ~unsteady_);
   if (get == nullptr) return run(*held, known);
   Outcome outcome = read_outcome(command, std::move(*held), known);
   if (is_weak) outcome.lock.clear();
@@ -199,8 +207,9 @@ void Attempt::conclude_ask() {
   }
   if (!look_up_sent(record)) return;
   // Else another record, or an earlier store of these commands, could yet win.
-  const bool is_settled =
-      is_enough(base.holders) && (sent_.empty() || record.version.hlc >= sent_.back().ballot);
+  const bool is_settled = is_enough(base.holders) &&
+                          (unsteady_ == 0 || !runtime_.keeps(Rule::kReadsWait)) &&
+                          (sent_.empty() || record.version.hlc >= sent_.back().ballot);
   known.must_store = !is_settled && runtime_.keeps(Rule::kStoreUnlessAgreed);
   run(base, known);
 }
@@ -242,6 +251,10 @@ void Attempt::fetch(uint32_t owner) {
 
 bool Attempt::has_room_for(size_t bytes) {
   if (bytes <= room_) return true;
+  if (group_ != nullptr) {
+    give_way(first_place());
+    return false;
+  }
   Command& command = commands_.front();
   if (const auto* const get = command.as<GetRequest>(); get != nullptr && mode_ == Mode::kRead) {
     if (get->bytes_max != 0) {
@@ -292,6 +305,7 @@ void Attempt::hold_locks() {
 }
 
 void Attempt::release() {
+  stop_holding();
   if (job_ != 0) runtime_.jobs.cancel(std::exchange(job_, 0));
   // A store ends the lock.
   if (stage_ != Stage::kStoring) tell_owners(Verb::kRelease);

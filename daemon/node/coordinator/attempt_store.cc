@@ -17,6 +17,8 @@ RunFacts Attempt::facts() const {
   const ExpiryClock& expiry = context_.expiry;
   const bool has_read = round_.answered != 0;
   std::optional<uint64_t> now_ms = expiry.now_ms();
+  if (const auto& reads = commands_.front().reads; reads != nullptr && reads->now_ms())
+    now_ms = reads->now_ms();
   if (!now_ms && has_read && time_lowest_ != UINT64_MAX) now_ms = time_lowest_;
   return {
       .ballot = ballot_,
@@ -35,11 +37,19 @@ RunFacts Attempt::facts() const {
 
 bool Attempt::look_up_sent(const storage::RecordView& base) {
   outcomes_ = nullptr;
-  if (sent_.empty()) return true;
+  if (sent_.empty() && hold_ == 0) return true;
   const KeyLog log = KeyLog::of(base, closed_highest_);
-  const uint64_t first = sent_.front().ballot;
   const uint64_t own = log.last_of(writer());
-  const auto found = std::ranges::find(sent_, own, &Sent::ballot);
+  const auto found = std::ranges::find_if(
+      sent_, [&](const Sent& sent) { return sent.ballot == own || sent.ballot == log.base; });
+  // Whoever has passed the hold may have seen later commands of the pipeline without these.
+  if (found == sent_.end() && hold_ != 0 && base.version.hlc >= hold_ &&
+      runtime_.keeps(Rule::kRetryUnderHold)) {
+    fail_in_order();
+    return false;
+  }
+  if (sent_.empty()) return true;
+  const uint64_t first = sent_.front().ballot;
   if (found != sent_.end()) {
     if (runtime_.keeps(Rule::kFindInLog)) outcomes_ = &found->outcomes;
   } else if (log.base >= first && are_all_blind()) {
@@ -64,6 +74,7 @@ void Attempt::run(const Copy& base, const RunFacts& facts) {
 }
 
 void Attempt::run_elsewhere(std::span<const Command> commands, const Copy& base, RunFacts facts) {
+  if (group_ != nullptr) return give_way(first_place());
   facts.may_take_long = true;
   stage_ = Stage::kRunning;
   hold_locks();
@@ -95,6 +106,16 @@ void Attempt::on_run(Run run) {
       !has_room_for(run.record.size())) {
     return;
   }
+  if (group_ != nullptr && runtime_.keeps(Rule::kHoldAll)) return hold(std::move(run));
+  if (hold_ != 0 && (std::ranges::any_of(run.outcomes, &Outcome::is_obstructed) ||
+                     (outcomes_ == nullptr && run.outcomes.size() < taken_))) {
+    return fail_in_order();
+  }
+  leave_group();
+  take_run(std::move(run));
+}
+
+void Attempt::take_run(Run run) {
   if (!run.warning.empty()) runtime_.warn_of_client(run.warning);
   if (outcomes_ == nullptr) {
     taken_ = run.outcomes.size();
@@ -103,6 +124,8 @@ void Attempt::on_run(Run run) {
     outcomes_ = run.has_effect ? &sent_.emplace_back(ballot_.hlc).outcomes : &unsent_;
     *outcomes_ = std::move(run.outcomes);
   }
+  if (run.record.empty() && hold_ != 0 && hold_ == ballot_.hlc)
+    return begin_storing(Verb::kCheck, hold_, round_.reachable());
   if (run.record.empty())
     return heal() != nullptr ? end_heal(round_.answered) : deliver(*outcomes_);
   record_ = std::move(run.record);
@@ -159,7 +182,7 @@ bool Attempt::is_store_hopeful() const {
   if (stage_ != Stage::kStoring || now() - sent_at_ >= kResendAfter) return false;
   ReplicaSet hopeful = round_.answered;
   for_each_of(round_.awaited(), [&](uint32_t owner) {
-    if (now() - round_.link(owner).heard_at < kRetrySoon) hopeful |= 1u << owner;
+    if (hold_ != 0 || now() - round_.link(owner).heard_at < kRetrySoon) hopeful |= 1u << owner;
   });
   return quorum_.is_met_by(hopeful);
 }
@@ -184,6 +207,7 @@ bool Attempt::leaves_to_stand_ins() {
 }
 
 void Attempt::note_missed() {
+  if (store_.verb == Verb::kCheck) return;
   // One that has promised a higher ballot gets that record.
   const ReplicaSet open = round_.all() & ~round_.answered;
   const ReplicaSet hopeful =

@@ -1,6 +1,7 @@
 // Command: a request on one key, while the coordinator has it. Plain values.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <variant>
@@ -19,6 +20,8 @@ struct HealRequest {
   std::vector<NodeId> left_out{};  // owners that are not asked
 };
 
+class ReadGroup;
+
 struct Command {
   RequestId id = 0;
   Instant deadline{};
@@ -28,6 +31,9 @@ struct Command {
   std::string met_lock{};
   std::string aborted_lock{};
   bool is_answered = false;  // with a timeout; it stays, since a store of it may yet count
+  uint32_t pipeline = 0;     // a number; 0: none
+  uint32_t place = 0;        // in that
+  std::shared_ptr<ReadGroup> reads{};
 
   template <typename Kind>
   const Kind* as() const {
@@ -51,6 +57,8 @@ struct Command {
         },
         request);
   }
+  // Whether it stands behind `before` in one pipeline, if they are neighbours in a line.
+  bool follows(const Command& before) const { return pipeline != 0 && pipeline == before.pipeline; }
   // It writes the same whatever the key holds, unless that is causal or locked.
   bool is_unconditional() const {
     const auto* const put = as<PutRequest>();
@@ -66,9 +74,16 @@ struct Outcome {
   // transaction has committed.
   std::optional<Reply> reply{};
   std::string lock{};
+  // Without a reply or a lock: it goes on as a write, or back to its session.
+  enum class Way : uint8_t { kDone, kNeedsBallot, kReturned } way = Way::kDone;
+  bool is_steady = false;  // as in ReadGroup
+
+  bool is_large() const { return reply && std::holds_alternative<LargeReply>(*reply); }
+  // It has not happened yet, and will later.
+  bool is_obstructed() const { return !reply || !lock.empty() || is_large(); }
 };
 
-struct LockedCommand {
+struct CommandOutcome {
   Command command;
   Outcome outcome;
 };

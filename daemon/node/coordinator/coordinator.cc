@@ -35,6 +35,12 @@ Coordinator::Coordinator(Runtime& runtime, const ClusterState& cluster, const Ti
                runtime.env.random() >> (Attempt::kSlotBits + 1)} {}
 
 void Coordinator::run(Command&& command) {
+  if (!admit(command)) return;
+  const Mode mode = mode_of(command);
+  add(std::move(command), mode);
+}
+
+bool Coordinator::admit(Command& command) {
   if (command.deadline == Instant())
     command.deadline = runtime_.now.at + request_timeout(*cluster_.view);
   if (command.level().kind == Level::kLinear) command.set_level({});
@@ -44,10 +50,9 @@ void Coordinator::run(Command&& command) {
       if (doubtful != heal->member) heal->left_out.push_back(doubtful);
     }
   }
-  const Mode mode = mode_of(command);
-  if (auto refusal = refusal_of(command, mode))
-    return runtime_.answer(command.id, *std::move(refusal));
-  add(std::move(command), mode);
+  auto refusal = refusal_of(command);
+  if (refusal) runtime_.answer(command.id, *std::move(refusal));
+  return !refusal.has_value();
 }
 
 Mode Coordinator::mode_of(const Command& command) const {
@@ -59,13 +64,14 @@ Mode Coordinator::mode_of(const Command& command) const {
                                                                                 : Mode::kWrite;
 }
 
-std::optional<ErrorReply> Coordinator::refusal_of(const Command& command, Mode mode) const {
+std::optional<ErrorReply> Coordinator::refusal_of(const Command& command) const {
   if (command.key().size() > kKeyBytesMax) return long_key_error();
   if (const auto* const put = command.as<PutRequest>(); put && put->value.size() > kValueBytesMax) {
     return ErrorReply{ErrorReply::kTooBig,
                       "a value has at most " + std::to_string(kValueBytesMax) + " bytes"};
   }
-  if (const auto lead_ms = context_.time.clock_lead_ms; lead_ms && mode == Mode::kWeak) {
+  if (const auto lead_ms = context_.time.clock_lead_ms;
+      lead_ms && mode_of(command) == Mode::kWeak) {
     return ErrorReply{ErrorReply::kUnavailable,
                       "this daemon's clock runs " + std::to_string(*lead_ms / 1000) +
                           " s ahead of its peers': it takes no writes below a majority"};
@@ -73,15 +79,19 @@ std::optional<ErrorReply> Coordinator::refusal_of(const Command& command, Mode m
   return std::nullopt;
 }
 
+// One that waits for more than a majority must not hold up the others.
+uint64_t Coordinator::line_of(Command& command) const {
+  const bool is_strict = exceeds_majority(command.level(), *cluster_.view);
+  if (!is_strict) command.set_level({});
+  return KeyHash()(command.key()) << 2 | 2 | uint64_t{is_strict};
+}
+
 void Coordinator::add(Command&& command, Mode mode) {
   uint32_t slot = 0;
   if (mode != Mode::kWrite) {
     slot = take_slot();
   } else {
-    // One that waits for more than a majority must not hold up the others.
-    const bool is_strict = exceeds_majority(command.level(), *cluster_.view);
-    if (!is_strict) command.set_level({});
-    const uint64_t line = KeyHash()(command.key()) << 2 | 2 | uint64_t{is_strict};
+    const uint64_t line = line_of(command);
     const auto [at, is_new] = lines_.try_emplace(line);
     const bool joins = !is_new && attempts_[at->second].key() == command.key();
     slot = joins ? at->second : take_slot();
@@ -115,6 +125,11 @@ Attempt* Coordinator::attempt_of(RoundId round) {
 }
 
 void Coordinator::settle(uint32_t slot) {
+  look_at(slot);
+  if (!context_.need_ballot.empty() || !context_.due_groups.empty()) follow_up();
+}
+
+void Coordinator::look_at(uint32_t slot) {
   const Attempt& attempt = attempts_[slot];
   Slot& state = slots_[slot];
   wake_at(state.wake_at = attempt.wake_at());
@@ -123,9 +138,16 @@ void Coordinator::settle(uint32_t slot) {
     state = {};
     free_.push_back(slot);
   }
-  if (context_.need_ballot.empty()) return;
-  for (Command& command : std::exchange(context_.need_ballot, {}))
-    add(std::move(command), Mode::kWrite);
+}
+
+void Coordinator::follow_up() {
+  if (std::exchange(is_following_up_, true)) return;
+  while (!context_.need_ballot.empty() || !context_.due_groups.empty()) {
+    for (const auto& group : std::exchange(context_.due_groups, {})) advance(*group);
+    for (Command& command : std::exchange(context_.need_ballot, {}))
+      add(std::move(command), Mode::kWrite);
+  }
+  is_following_up_ = false;
 }
 
 void Coordinator::wake_at(Instant time) {

@@ -24,10 +24,14 @@ class Coordinator final : public Part {
 
   // Without a deadline it has as long as any request. REQUIRES: fewer than 2^19 are running.
   void run(Command&& command);
+  // Runs as many of the first ones as can happen in their order at once, and returns the others.
+  void run_pipeline(std::vector<Command>& commands);
+  // For reads that are to tell whether their values stood now.
+  std::shared_ptr<ReadGroup> group_reads(bool is_ordered = false) const;
 
   // Commands that have met the lock of a transaction, and have no answer yet.
   bool has_locked() const { return !context_.locked.empty(); }
-  std::vector<LockedCommand> take_locked() { return std::exchange(context_.locked, {}); }
+  std::vector<CommandOutcome> take_locked() { return std::exchange(context_.locked, {}); }
 
   void on_reply(const pb::Envelope& message);
   void on_deadline(uint64_t cookie) override;
@@ -49,14 +53,24 @@ class Coordinator final : public Part {
     bool is_used = false;
   };
 
+  // False: it has its answer.
+  bool admit(Command& command);
+  // Each returns how many of the commands it has begun.
+  size_t run_weak(std::span<Command> commands);
+  size_t run_reads(std::span<Command> commands);
+  size_t run_writes(std::span<Command> commands);
+  void advance(WriteGroup& group);
+  uint64_t line_of(Command& command) const;
   Attempt::Mode mode_of(const Command& command) const;
   // Nullopt: it may run.
-  std::optional<ErrorReply> refusal_of(const Command& command, Attempt::Mode mode) const;
+  std::optional<ErrorReply> refusal_of(const Command& command) const;
   void add(Command&& command, Attempt::Mode mode);
   uint32_t take_slot();
   Attempt* attempt_of(RoundId round);
   // To be called after an attempt has had an event.
   void settle(uint32_t slot);
+  void look_at(uint32_t slot);
+  void follow_up();
   void wake_at(Instant time);
   template <typename Event>
   void for_each(Event event) {
@@ -76,7 +90,9 @@ class Coordinator final : public Part {
   std::vector<Slot> slots_;
   std::vector<uint32_t> free_;
   std::unordered_map<uint64_t, uint32_t> lines_;  // slots, by a hash of the key
-  Deadlines::Handle timer_ = 0;                   // one for all
+  uint32_t last_pipeline_ = 0;
+  bool is_following_up_ = false;
+  Deadlines::Handle timer_ = 0;  // one for all
   Instant timer_at_ = kNever;
 };
 

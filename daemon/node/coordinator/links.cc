@@ -15,8 +15,13 @@ using std::chrono::milliseconds;
 }  // namespace
 
 Link& Links::to(NodeId member) {
-  Link& link = links_[member.value];
-  link.member = member;
+  const auto [at, is_new] = links_.try_emplace(member.value);
+  Link& link = at->second;
+  if (is_new) {
+    link.member = member;
+    link.number = static_cast<uint32_t>(writes_.size());
+    writes_.push_back(0);
+  }
   judge(link);
   return link;
 }
@@ -80,6 +85,7 @@ void Links::on_reply(NodeId from, const pb::BatchReply& reply) {
   const auto link = links_.find(from.value);
   if (link == links_.end()) return;
   const Instant now = link->second.heard_at = runtime_.now.at;
+  if (reply.has_records()) writes_[link->second.number] = reply.writes();
   if (reply.sent_us() == 0 || (!reply.has_records() && !reply.has_stored())) return;
   // The reply may be for an earlier process, whose clock had another start.
   constexpr int64_t kLongestUs = 5'000'000;

@@ -20,6 +20,7 @@ namespace torc::node {
 
 struct Link {
   NodeId member{};
+  uint32_t number = 0;   // from 0 on
   bool is_live = false;  // a suspect is
   Duration rank{};       // the lowest are asked first
   // A later answer would be unusual.
@@ -52,6 +53,9 @@ class Links final : public Part {
   void send(Link& link, uint64_t epoch, RequestHead head, std::string_view key,
             std::string_view record = {});
 
+  // By the number of a link: the count of its writes that the owner has last told.
+  const std::vector<uint64_t>& writes() const { return writes_; }
+
   void on_reply(NodeId from, const pb::BatchReply& reply);
   // It has owed an answer since then. Else a member that is silent would keep its rank.
   void on_silence(Link& link, Instant since);
@@ -68,6 +72,7 @@ class Links final : public Part {
   const HealthState& health_;
   std::unordered_map<uint64_t, Link> links_;
   std::vector<std::pair<Link*, Channel>> unsent_;  // the timer is set while there are any
+  std::vector<uint64_t> writes_;
   RoundTrips reads_;
   RoundTrips stores_;
 };

@@ -83,15 +83,20 @@ class Draft {
     if (!facts_.ballot || (!run_.has_effect && !must_store_)) return;
     if (!has_value_) run_.need = Run::Need::kValue;
     if (run_.need != Run::Need::kNothing) return;
-    const std::string log = !facts_.is_blind
-                                ? log_.encode({facts_.ballot.hlc, facts_.writer}, run_.has_effect)
-                                : std::string(facts_.is_weak ? kWeakLog : "");
-    record_.version = facts_.ballot;
-    record_.log = log;
-    run_.record = storage::encode(record_);
+    run_.record = encode();
   }
 
  private:
+  std::string encode() const {
+    const std::string log = !facts_.is_blind
+                                ? log_.encode({facts_.ballot.hlc, facts_.writer}, run_.has_effect)
+                                : std::string(facts_.is_weak ? kWeakLog : "");
+    RecordView record = record_;
+    record.version = facts_.ballot;
+    record.log = log;
+    return storage::encode(record);
+  }
+
   void remove() {
     record_ = {.tombstone = true, .causal = record_.causal, .lock = record_.lock};
     has_value_ = true;
@@ -125,18 +130,27 @@ class Draft {
     if (has_changed) log_.changed = facts_.ballot.hlc;
   }
 
-  // All commands of an attempt wait at the same time, so the reads can count as the first.
+  // All commands of an attempt wait at the same time, so a read can count as the first, unless it
+  // has a place in a pipeline.
   Outcome get(const Command& command) {
-    const RecordView stored = base_.view();
+    if (command.place == 0 || !run_.has_effect) return get(command, base_);
+    if (!has_value_) run_.need = Run::Need::kValue;
+    Copy present{encode()};
+    present.bytes = present.record.size();
+    return get(command, present);
+  }
+
+  Outcome get(const Command& command, const Copy& copy) {
+    const RecordView stored = copy.view();
     need_time_for(stored.expires_at());
     const size_t bytes_max = command.as<GetRequest>()->bytes_max;
     const bool is_shown =
-        stored.is_live(facts_.past_ms) && (bytes_max == 0 || base_.bytes <= bytes_max);
-    if (is_shown && !base_.is_whole()) run_.need = Run::Need::kValue;
+        stored.is_live(facts_.past_ms) && (bytes_max == 0 || copy.bytes <= bytes_max);
+    if (is_shown && !copy.is_whole()) run_.need = Run::Need::kValue;
     if (run_.need != Run::Need::kNothing) return {};
-    const size_t kept = base_.record.size() - (is_shown ? 0 : stored.value.size());
+    const size_t kept = copy.record.size() - (is_shown ? 0 : stored.value.size());
     answer_bytes_ += kept;
-    return read_outcome(command, {base_.record.substr(0, kept), base_.bytes}, facts_);
+    return read_outcome(command, {copy.record.substr(0, kept), copy.bytes}, facts_);
   }
 
   Outcome put(const PutRequest& request) {
@@ -267,7 +281,10 @@ Run run_commands(std::span<const Command> commands, const Copy& base, const RunF
   for (const Command& command : commands) {
     if (run.need != Run::Need::kNothing) return run;
     if (facts.may_stop_early && draft.has_done_enough()) break;
-    run.outcomes.push_back(draft.run(command));
+    const bool is_stopped = !run.outcomes.empty() && run.outcomes.back().is_obstructed() &&
+                            command.follows(commands[run.outcomes.size() - 1]);
+    run.outcomes.push_back(is_stopped ? Outcome{.way = Outcome::Way::kReturned}
+                                      : draft.run(command));
   }
   draft.finish();
   return run;

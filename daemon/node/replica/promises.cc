@@ -9,10 +9,11 @@ namespace torc::node {
 
 void Promises::raise_floor(uint64_t hlc) {
   if (keeps_floor_) floor_ = std::max(floor_, hlc);
+  steady_from_ = writes_ = std::max(writes_ + 1, hlc);
 }
 
 Promises::Answer Promises::ask(KeyId key, const storage::Version& ballot, bool reads, Instant now,
-                               Instant until) {
+                               Instant until, bool holds) {
   // As long as an attempt usually needs to try again.
   constexpr uint64_t kContendedFor = storage::Hlc::from_ms(2000);
   const auto at = make_busy(key);
@@ -22,14 +23,53 @@ Promises::Answer Promises::ask(KeyId key, const storage::Version& ballot, bool r
   } else if (ballot.hlc <= std::max(busy.promise.hlc, floor_)) {
     forget_if_idle(at);
     return {Answer::kRefused};
+  } else if (holds && (busy.locked_until > now || (busy.hold && busy.stores == 0))) {
+    return {Answer::kHeld};
   } else if (busy.stores > 0 || busy.locked_until > now) {
     return {.verdict = Answer::kWaits, .until = busy.stores > 0 ? kNever : busy.locked_until};
   } else {
     busy.promise = ballot;
     busy.locked_until = until;
+    if (holds) {
+      ++holds_;
+      busy.hold = ballot;
+      busy.held_at = now;
+    }
   }
   if (reads) busy.read_at = ballot.hlc;
-  return {.verdict = Answer::kGranted, .is_contended = ballot.hlc - busy.read_at < kContendedFor};
+  return {.verdict = Answer::kGranted,
+          .is_contended = ballot.hlc - busy.read_at < kContendedFor,
+          .meets_hold = busy.hold && busy.hold != ballot};
+}
+
+Promises::Answer Promises::read(KeyId key, Instant now) const {
+  const auto at = busy_.find(key);
+  if (at == busy_.end() || !at->second.hold) return {Answer::kGranted};
+  const Busy& busy = at->second;
+  if (busy.stores > 0) return {Answer::kWaits};
+  if (busy.locked_until <= now) return {Answer::kHeld};
+  return {.verdict = Answer::kWaits, .until = busy.locked_until};
+}
+
+void Promises::end_hold(KeyId key, const storage::Version& ballot) {
+  const auto at = busy_.find(key);
+  if (at == busy_.end() || at->second.hold != ballot) return;
+  drop_hold(at->second);
+  forget_if_idle(at);
+}
+
+void Promises::drop_hold(Busy& busy) {
+  if (busy.hold) --holds_;
+  busy.hold = {};
+}
+
+bool Promises::is_steady(KeyId key, uint64_t count) const {
+  if (count < steady_from_) return false;
+  if (const auto at = busy_.find(key);
+      at != busy_.end() && (at->second.stores > 0 || at->second.hold)) {
+    return false;
+  }
+  return count >= writes_ || slots_[key % slot_count_].written <= count;
 }
 
 void Promises::lock_until(KeyId key, const storage::Version& ballot, Instant until) {
@@ -61,20 +101,33 @@ void Promises::begin_store(KeyId key, uint64_t version) {
   busy.locked_until = {};
 }
 
-void Promises::end_store(KeyId key) {
+void Promises::end_store(KeyId key, uint64_t stored) {
   const auto at = busy_.find(key);
   assert(at != busy_.end() && at->second.stores > 0);
   --at->second.stores;
+  slots_[key % slot_count_].written = ++writes_;
+  if (stored >= at->second.hold.hlc) drop_hold(at->second);
   forget_if_idle(at);
 }
 
 void Promises::sweep(Instant now) {
-  std::vector<KeyId> lapsed;
+  // No request lasts so long.
+  constexpr Duration kHoldMax = std::chrono::seconds(30);
+  const auto is_lapsed = [now](const Busy& busy) {
+    return busy.locked_until != Instant() && busy.locked_until <= now;
+  };
+  const auto is_old = [&](const Busy& busy) { return busy.hold && now - busy.held_at > kHoldMax; };
+  std::vector<KeyId> due;
   for (const auto& [key, busy] : busy_) {
-    if (busy.locked_until != Instant() && busy.locked_until <= now) lapsed.push_back(key);
+    if (is_lapsed(busy) || is_old(busy)) due.push_back(key);
   }
-  std::ranges::sort(lapsed);  // which of two keys a slot remembers must not depend on the table
-  for (const KeyId key : lapsed) lock_until(key, busy_.at(key).promise, {});
+  std::ranges::sort(due);  // which of two keys a slot remembers must not depend on the table
+  for (const KeyId key : due) {
+    const auto at = busy_.find(key);
+    if (is_lapsed(at->second)) at->second.locked_until = {};
+    if (is_old(at->second)) drop_hold(at->second);
+    forget_if_idle(at);
+  }
 }
 
 Promises::BusyKeys::iterator Promises::make_busy(KeyId key) {
@@ -89,10 +142,10 @@ Promises::BusyKeys::iterator Promises::make_busy(KeyId key) {
 
 void Promises::forget_if_idle(BusyKeys::iterator at) {
   const auto& [key, busy] = *at;
-  if (busy.stores > 0 || busy.locked_until != Instant()) return;
+  if (busy.stores > 0 || busy.locked_until != Instant() || busy.hold) return;
   Slot& slot = slots_[key % slot_count_];
   const uint64_t floor = slot.key != key && keeps_floor_ ? slot.promise : 0;
-  slot = {key, busy.promise.hlc, busy.read_at, std::max(slot.floor, floor)};
+  slot = {key, busy.promise.hlc, busy.read_at, std::max(slot.floor, floor), slot.written};
   busy_.erase(at);
 }
 

@@ -3,6 +3,9 @@
 // key never seems to fall. Keys are known by their hash: two with the same one share a promise.
 // Pure; used by the Replica.
 //
+// A *hold* is a lock that stops reads, too. When its lock lapses it stays, until a record at or
+// above its ballot is stored: that keeps the store of its pipeline out.
+//
 // Ballots are compared by their HLC alone. An owner promises each HLC to one coordinator at most,
 // so only one of them can get a majority, and store.
 #pragma once
@@ -32,14 +35,22 @@ class Promises {
   }
 
   struct Answer {
-    enum Verdict : uint8_t { kGranted, kWaits, kRefused } verdict;
+    enum Verdict : uint8_t { kGranted, kWaits, kRefused, kHeld } verdict;
     // kGranted: a write that reads has just asked, and may yet have to find itself in the log.
     bool is_contended = false;
-    Instant until = kNever;  // kWaits: the lock lapses then; kNever: it waits for the disk
+    Instant until = kNever;   // kWaits: the lock lapses then; kNever: it waits for the disk
+    bool meets_hold = false;  // kGranted: of another ballot
   };
   // A promise is a lock until `until`. A higher ballot waits for that, and for the key's writes
-  // that are on their way to the disk, since it must read them.
-  Answer ask(KeyId key, const storage::Version& ballot, bool reads, Instant now, Instant until);
+  // that are on their way to the disk, since it must read them. One that `holds` waits for no
+  // lock, and gets kHeld.
+  Answer ask(KeyId key, const storage::Version& ballot, bool reads, Instant now, Instant until,
+             bool holds = false);
+  // kHeld: the hold has lapsed.
+  Answer read(KeyId key, Instant now) const;
+  bool has_holds() const { return holds_ > 0; }
+  // No store of this ballot will come.
+  void end_hold(KeyId key, const storage::Version& ballot);
   // Changes nothing unless the ballot still has the lock. Instant(): it is released.
   void lock_until(KeyId key, const storage::Version& ballot, Instant until);
 
@@ -51,7 +62,12 @@ class Promises {
   Passage judge_store(KeyId key, uint64_t version) const;
   // The record enters the queue of the disk, and leaves it.
   void begin_store(KeyId key, uint64_t version);
-  void end_store(KeyId key);
+  void end_store(KeyId key, uint64_t stored = 0);
+
+  // Grows with each store, and never falls, not even by a restart.
+  uint64_t writes() const { return writes_; }
+  // Whether the key has stayed as it is since writes() was `count`.
+  bool is_steady(KeyId key, uint64_t count) const;
 
   // Forgets the locks that have lapsed.
   void sweep(Instant now);
@@ -63,6 +79,8 @@ class Promises {
     storage::Version promise{};
     uint64_t read_at = 0;  // the last ballot that has read it
     Instant locked_until{};
+    storage::Version hold{};
+    Instant held_at{};
     uint32_t stores = 0;
   };
   // Remembers the last key that was busy, and a bound for all before it.
@@ -71,10 +89,12 @@ class Promises {
     uint64_t promise = 0;
     uint64_t read_at = 0;
     uint64_t floor = 0;
+    uint64_t written = 0;  // writes_ at the last store of any of them
   };
   using BusyKeys = std::unordered_map<KeyId, Busy>;
 
   BusyKeys::iterator make_busy(KeyId key);
+  void drop_hold(Busy& busy);
   void forget_if_idle(BusyKeys::iterator at);
 
   const size_t slot_count_;
@@ -82,6 +102,9 @@ class Promises {
   BusyKeys busy_;
   std::vector<Slot> slots_;  // none until the first key
   uint64_t floor_ = 0;
+  size_t holds_ = 0;
+  uint64_t writes_ = 0;
+  uint64_t steady_from_ = 0;  // all keys count as written at this count
 };
 
 }  // namespace torc::node

@@ -10,7 +10,7 @@ namespace torc::node {
 
 using storage::Wanted;
 
-void Reader::add(const Asker& asker, const RequestHead& head, uint32_t partition,
+void Reader::add(const Asker& asker, const Question& head, uint32_t partition,
                  std::string_view key) {
   constexpr size_t kUsualKeys = 16;
   ++runtime_.metrics.replica_reads;
@@ -47,7 +47,7 @@ Reader::Pending Reader::end(uint64_t cookie) {
   return pending;
 }
 
-void Reader::read_alone(const Asker& asker, const RequestHead& head, uint32_t partition,
+void Reader::read_alone(const Asker& asker, const Question& head, uint32_t partition,
                         std::string key) {
   const size_t bytes = std::min<size_t>(head.record_bytes, kRecordBytesMax);
   const bool is_large = runtime_.is_large(bytes);
@@ -76,7 +76,7 @@ void Reader::read_alone(const Asker& asker, const RequestHead& head, uint32_t pa
 // It may have waited, and so is judged like a request that comes only now.
 void Reader::submit_alone(uint64_t cookie, std::string key, size_t seen_bytes) {
   const Pending& pending = *pending_.find(cookie);
-  const RequestHead& head = pending.heads.front();
+  const Question& head = pending.heads.front();
   if (ownership_.can_read() && ownership_.takes(pending.asker.epoch, pending.partition) &&
       runtime_.now.at - pending.since < request_timeout(*cluster_.view)) {
     const size_t bytes_max = head.wanted == Wanted::kWhole ? head.record_bytes : 0;
@@ -98,19 +98,20 @@ void Reader::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
   if (const auto* const reads = std::get_if<storage::ReadRecords>(&result.value)) {
     on_read(pending, *reads, answers);
   } else if (result.status.code() == StatusCode::kBusy) {
-    for (const RequestHead& head : pending.heads) answers.add(head.round, ReplyHead::kLater);
+    for (const Question& head : pending.heads) answers.add(head.round, ReplyHead::kLater);
   } else if (!result.status.ok()) {
     disk_.note_read(pending.partition, result.status, false);
     answers.add(pending.heads.front().round, ReplyHead::kFailed);
   } else {
     const auto& read = std::get<storage::ReadRecordResult>(result.value);
-    const RequestHead& head = pending.heads.front();
+    const Question& head = pending.heads.front();
     answer(head, read.record.size() <= head.record_bytes ? read.record : std::string_view(),
            read.record.size() + read.left_out, answers);
   }
   pb::BatchReply reply;
   reply.set_has_records(true);
   reply.set_closed(pending.closed);
+  reply.set_writes(promises_.writes());
   reply.set_expiry_floor(pending.expiry_floor);
   reply.set_expiry_time(expiry_.now_ms().value_or(0));
   answers.send(runtime_, cluster_, pending.asker, std::move(reply), std::move(pending.permit));
@@ -130,8 +131,7 @@ void Reader::on_read(const Pending& pending, const storage::ReadRecords& reads, 
   }
 }
 
-void Reader::answer(const RequestHead& head, std::string_view record, size_t bytes,
-                    Answers& answers) {
+void Reader::answer(const Question& head, std::string_view record, size_t bytes, Answers& answers) {
   bool is_typed = false;
   if (bytes != 0 && !storage::is_bare_value(record)) {
     const auto stored = storage::RecordView::parse(record).value_or(storage::RecordView());
@@ -141,7 +141,13 @@ void Reader::answer(const RequestHead& head, std::string_view record, size_t byt
   }
   if (head.wanted == Wanted::kIfTyped)
     return answers.add(head.round, is_typed ? ReplyHead::kMustRead : ReplyHead::kOk);
-  answers.add({.round = head.round, .record_bytes = static_cast<uint32_t>(bytes)}, record);
+  const bool is_unsteady = head.verb == Verb::kRead
+                               ? head.time != 0 && !promises_.is_steady(head.key, head.time)
+                               : head.meets_hold;
+  answers.add({.round = head.round,
+               .record_bytes = static_cast<uint32_t>(bytes),
+               .is_unsteady = static_cast<uint8_t>(is_unsteady)},
+              record);
 }
 
 }  // namespace torc::node

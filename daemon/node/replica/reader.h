@@ -13,25 +13,34 @@
 #include "daemon/node/replica/answers.h"
 #include "daemon/node/replica/disk_guard.h"
 #include "daemon/node/replica/ownership.h"
+#include "daemon/node/replica/promises.h"
 #include "daemon/node/time/expiry_clock.h"
 
 namespace torc::node {
 
+// A read or an ask that may go to storage.
+struct Question : RequestHead {
+  Promises::KeyId key = 0;  // of a read only if it has a count
+  bool meets_hold = false;
+};
+
 class Reader final : public Part {
  public:
   Reader(Runtime& runtime, const ClusterState& cluster, DiskState& disk, ExpiryClock& expiry,
-         const PurgeFence& fence, const Ownership& ownership, DiskGuard& guard)
+         const PurgeFence& fence, const Ownership& ownership, DiskGuard& guard,
+         const Promises& promises)
       : runtime_(runtime),
         cluster_(cluster),
         disk_(disk),
         expiry_(expiry),
         fence_(fence),
         ownership_(ownership),
-        guard_(guard) {}
+        guard_(guard),
+        promises_(promises) {}
 
   bool has_room() const { return keys_ < runtime_.config.replica_requests_max; }
   // REQUIRES: submit() follows before the input ends, and before a key of another asker.
-  void add(const Asker& asker, const RequestHead& head, uint32_t partition, std::string_view key);
+  void add(const Asker& asker, const Question& head, uint32_t partition, std::string_view key);
   void submit(const Asker& asker);
 
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
@@ -43,17 +52,17 @@ class Reader final : public Part {
     // As they were before the read began.
     uint64_t closed = 0;
     uint64_t expiry_floor = 0;
-    std::vector<RequestHead> heads{};
+    std::vector<Question> heads{};
     // Of a key that is read alone:
     uint32_t partition = 0;
     Permit permit{};
   };
 
   Pending begin(const Asker& asker) const;
-  void read_alone(const Asker& asker, const RequestHead& head, uint32_t partition, std::string key);
+  void read_alone(const Asker& asker, const Question& head, uint32_t partition, std::string key);
   void submit_alone(uint64_t cookie, std::string key, size_t seen_bytes);
   void on_read(const Pending& pending, const storage::ReadRecords& reads, Answers& answers);
-  void answer(const RequestHead& head, std::string_view record, size_t bytes, Answers& answers);
+  void answer(const Question& head, std::string_view record, size_t bytes, Answers& answers);
   Pending end(uint64_t cookie);
 
   Runtime& runtime_;
@@ -63,8 +72,9 @@ class Reader final : public Part {
   const PurgeFence& fence_;
   const Ownership& ownership_;
   DiskGuard& guard_;
+  const Promises& promises_;
   storage::ReadRecords added_;
-  std::vector<RequestHead> added_heads_;
+  std::vector<Question> added_heads_;
   SlotTable<Pending, 32, Runtime::kCookieBits> pending_;
   std::set<RoundId> large_;  // among them: an ask that is repeated meanwhile is not read again
   size_t keys_ = 0;          // of them

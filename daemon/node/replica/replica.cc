@@ -55,7 +55,9 @@ void Replica::parse(std::string_view entries) {
       ++runtime_.metrics.replica_refusals;
       return;
     }
-    if (head.verb != Verb::kRead) promises_.prefetch(entry.id = id_of(entry.key));
+    if (head.verb != Verb::kRead || head.time != 0 || promises_.has_holds())
+      entry.id = id_of(entry.key);
+    if (head.verb != Verb::kRead) promises_.prefetch(entry.id);
     entries_.push_back(entry);
   }
 }
@@ -73,7 +75,9 @@ void Replica::serve(const Asker& asker, std::string_view entries, uint64_t cooki
     } else if (head.verb == Verb::kRenew) {
       promises_.lock_until(entry.id, ballot,
                            runtime_.now.at + std::chrono::milliseconds(head.lease_ms));
-    } else if (head.verb == Verb::kRelease) {
+    } else if (head.verb == Verb::kRelease || head.verb == Verb::kCheck) {
+      if (head.verb == Verb::kCheck) answers.add(head.round, check(asker, entry));
+      promises_.end_hold(entry.id, ballot);
       release(entry.id, ballot);
     } else {
       read(asker, entry, answers);
@@ -100,8 +104,18 @@ void Replica::read(const Asker& asker, const Entry& entry, Answers& answers) {
       waiting_bytes_ > runtime_.config.replica_bytes_max / 4) {
     return answers.add(head.round, ReplyHead::kLater);
   }
-  if (head.verb == Verb::kRead) return reader_.add(asker, head, partition, entry.key);
+  if (head.verb == Verb::kAsk) return ask(asker, entry, partition, answers);
+  if (head.holds != 0 && promises_.has_holds() && runtime_.keeps(Rule::kReadsWait)) {
+    const Promises::Answer answer = promises_.read(entry.id, runtime_.now.at);
+    if (answer.verdict == Promises::Answer::kWaits)
+      return wait(entry.id, asker, entry, answer.until);
+    if (answer.verdict == Promises::Answer::kHeld) return answers.add(head.round, ReplyHead::kHeld);
+  }
+  reader_.add(asker, {head, entry.id}, partition, entry.key);
+}
 
+void Replica::ask(const Asker& asker, const Entry& entry, uint32_t partition, Answers& answers) {
+  const RequestHead& head = entry.head;
   const Instant now = runtime_.now.at;
   if (!is_sweep_due_) sweep_later();
   if (head.time <= fence_.refused()) return answers.add(head.round, ReplyHead::kRefused);
@@ -116,13 +130,23 @@ void Replica::read(const Asker& asker, const Entry& entry, Answers& answers) {
   const bool is_blind = head.wanted == storage::Wanted::kIfTyped;
   const Promises::Answer answer =
       promises_.ask(key, {head.time, asker.id}, head.may_retry != 0, now,
-                    now + std::chrono::milliseconds(head.lease_ms));
+                    now + std::chrono::milliseconds(head.lease_ms), head.holds != 0);
   if (answer.verdict == Promises::Answer::kWaits) return wait(key, asker, entry, answer.until);
+  if (answer.verdict == Promises::Answer::kHeld) return answers.add(head.round, ReplyHead::kHeld);
   if (answer.verdict == Promises::Answer::kRefused)
     return answers.add(head.round, ReplyHead::kRefused);
   // It would drop the log, and the other write could not tell any more whether it has happened.
   if (is_blind && answer.is_contended) return answers.add(head.round, ReplyHead::kMustRead);
-  reader_.add(asker, head, partition, entry.key);
+  reader_.add(asker, {head, key, answer.meets_hold}, partition, entry.key);
+}
+
+ReplyHead::Status Replica::check(const Asker& asker, const Entry& entry) const {
+  if (!ownership_.takes(asker.epoch, cluster_.view->partition_of(entry.key)) || disk_.is_doubtful)
+    return ReplyHead::kLater;
+  return promises_.judge_store(entry.id, entry.head.time) == Promises::Passage::kFree ||
+                 !runtime_.keeps(Rule::kCheckUnchanged)
+             ? ReplyHead::kOk
+             : ReplyHead::kRefused;
 }
 
 void Replica::wait(Promises::KeyId key, const Asker& asker, const Entry& entry, Instant until) {
@@ -132,10 +156,16 @@ void Replica::wait(Promises::KeyId key, const Asker& asker, const Entry& entry, 
   };
   const storage::Version ballot{entry.head.time, asker.id};
   const auto at = std::ranges::lower_bound(line.waiters, ballot, {}, ballot_of);
-  if (at != line.waiters.end() && ballot_of(*at) == ballot) {
+  const bool is_read = entry.head.verb == Verb::kRead;
+  if (!is_read && at != line.waiters.end() && ballot_of(*at) == ballot) {
     at->head = entry.head;
   } else {
-    line.waiters.insert(at, {asker, entry.head, std::string(entry.key), runtime_.now.at});
+    Waiter waiter{asker, entry.head, std::string(entry.key), runtime_.now.at};
+    if (is_read) {
+      line.reads.push_back(std::move(waiter));
+    } else {
+      line.waiters.insert(at, std::move(waiter));
+    }
     waiting_bytes_ += sizeof(Waiter) + entry.key.size();
   }
   if (line.timer == 0 && until != kNever) line.timer = runtime_.deadlines.set(until, *this, key);
@@ -157,6 +187,7 @@ void Replica::wake(Promises::KeyId key) {
   const auto line = lines_.extract(key);
   if (line.empty()) return;
   runtime_.deadlines.cancel(line.mapped().timer);
+  retry(line.mapped().reads);
   retry(line.mapped().waiters);
 }
 
@@ -211,7 +242,7 @@ void Replica::store(const Entry& entry, Stores& stores, storage::MergeRecords& m
   }
   const bool is_weak = head.verb == Verb::kWeak;
   const Store store{head.round, entry.id, cluster_.view->partition_of(entry.key),
-                    is_weak ? record->version.hlc : 0};
+                    record->version.hlc, is_weak};
   if (const auto status = check_store(entry, *record, store, stores.asker.epoch);
       status != ReplyHead::kOk) {
     release(store.key, record->version);
@@ -302,7 +333,8 @@ void Replica::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
         result.status.ok() ? std::get<storage::MergeRecordsResult>(result.value).results[i]
                            : failed;
     ++writes_[store.partition % writes_.size()];
-    promises_.end_store(store.key);
+    promises_.end_store(store.key,
+                        merged && !merged->refused && !merged->is_typed ? store.version : 0);
     ReplyHead head{.round = store.round};
     if (!merged) {
       if (result.status.ok()) guard_.watch(stores.since, true, merged.error());
@@ -310,9 +342,8 @@ void Replica::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
           merged.error().code() == StatusCode::kBusy ? ReplyHead::kLater : ReplyHead::kFailed;
     } else if (merged->is_typed) {
       head.status = ReplyHead::kMustRead;
-    } else if (merged->refused ||
-               (store.weak_version != 0 && merged->stored.hlc > store.weak_version &&
-                runtime_.observe(merged->stored.hlc))) {
+    } else if (merged->refused || (store.is_weak && merged->stored.hlc > store.version &&
+                                   runtime_.observe(merged->stored.hlc))) {
       head.status = ReplyHead::kRefused;
     } else {
       head.existed = merged->existed ? 1 : 0;

@@ -33,8 +33,8 @@ class Replica final : public Part {
         guard_(guard),
         hooks_(hooks),
         missed_(missed),
-        reader_(runtime, cluster, disk, expiry, fence, ownership, guard),
-        promises_(runtime.config.promise_slots, runtime.keeps(Rule::kFloor)) {}
+        promises_(runtime.config.promise_slots, runtime.keeps(Rule::kFloor)),
+        reader_(runtime, cluster, disk, expiry, fence, ownership, guard, promises_) {}
 
   // The clock has passed promises that this daemon does not know: those of its last process, or of
   // the owners whose place it has taken.
@@ -55,9 +55,9 @@ class Replica final : public Part {
     RequestHead head;
     std::string_view key;
     std::string_view record{};
-    Promises::KeyId id = 0;  // unless it is a read
+    Promises::KeyId id = 0;  // of a read only where it is needed
   };
-  // An ask that waits for a lock, the disk or the ceiling of the clock.
+  // An ask that waits for a lock, the disk or the ceiling of the clock; a read for a hold.
   struct Waiter {
     Asker asker;
     RequestHead head;
@@ -66,13 +66,15 @@ class Replica final : public Part {
   };
   struct Line {
     std::vector<Waiter> waiters{};  // the lowest ballot first
+    std::vector<Waiter> reads{};    // before them
     Deadlines::Handle timer = 0;
   };
   struct Store {
     RoundId round;
     Promises::KeyId key;
     uint32_t partition;
-    uint64_t weak_version;  // 0: it is no weak write
+    uint64_t version;
+    bool is_weak;
   };
   // The stores of one batch.
   struct Stores {
@@ -89,6 +91,8 @@ class Replica final : public Part {
   void parse(std::string_view entries);
   // Answers at once unless the entry goes on to storage, or waits.
   void read(const Asker& asker, const Entry& entry, Answers& answers);
+  void ask(const Asker& asker, const Entry& entry, uint32_t partition, Answers& answers);
+  ReplyHead::Status check(const Asker& asker, const Entry& entry) const;
   void store(const Entry& entry, Stores& stores, storage::MergeRecords& merges, Answers& answers);
   ReplyHead::Status check_store(const Entry& entry, const storage::RecordView& record,
                                 const Store& store, uint64_t epoch);
@@ -111,8 +115,8 @@ class Replica final : public Part {
   DiskGuard& guard_;
   TopologyHooks& hooks_;
   MissedWrites& missed_;
-  Reader reader_;
   Promises promises_;
+  Reader reader_;
   std::map<Promises::KeyId, Line> lines_;
   std::vector<Entry> entries_;             // of the batch that is being served
   std::vector<Promises::KeyId> released_;  // by it

@@ -18,21 +18,37 @@ bool is_script(const pb::AtomicStep& step) {
 
 }  // namespace
 
-bool ScriptDesk::takes(const pb::AtomicCommand& command) {
-  return std::ranges::any_of(command.steps(), [](const pb::AtomicStep& step) {
+bool ScriptDesk::prepare(RequestId& id, Request& request) {
+  pb::AtomicCommand* const command = command_of(request);
+  const auto may_publish = [](const pb::AtomicStep& step) {
     return is_script(step) || step.publishes();
-  });
-}
-
-void ScriptDesk::on_steps(RequestId id, Request request) {
-  Waiter waiter{id, std::move(request), runtime_.now.at + request_timeout(*cluster_.view)};
+  };
+  if (command == nullptr || std::ranges::none_of(command->steps(), may_publish)) return true;
   const auto is_cached = [this](const pb::AtomicStep& step) {
     return !is_script(step) || (cache_.is_fresh() && cache_.find(step.sha()) != nullptr);
   };
-  if (std::ranges::all_of(command_of(waiter.request)->steps(), is_cached)) {
-    complete(*command_of(waiter.request));
-    return run(std::move(waiter));
+  if (!std::ranges::all_of(command->steps(), is_cached) || is_too_long(*command)) return false;
+  complete(*command);
+  id = runtime_.inner.expect(publishing_for(id));
+  return true;
+}
+
+bool ScriptDesk::is_too_long(const pb::AtomicCommand& command) const {
+  if (command.steps_size() == 1) return false;
+  std::map<std::string_view, size_t> given;
+  size_t bytes = 0;
+  for (const pb::AtomicStep& step : command.steps()) {
+    if (!is_script(step)) continue;
+    size_t& text_bytes = given[step.sha()];
+    const std::string* const text = step.has_script() ? &step.script() : cache_.find(step.sha());
+    if (text != nullptr) text_bytes = text->size();
+    bytes += text_bytes;
   }
+  return bytes > TransactionRequest::kBytesMax;
+}
+
+void ScriptDesk::wait(RequestId id, Request request) {
+  Waiter waiter{id, std::move(request), runtime_.now.at + request_timeout(*cluster_.view)};
   const uint64_t number = ++last_number_;
   waiter.timer =
       runtime_.inner.at(runtime_.now.at + kCacheWaitMax, [this, number] { on_waited(number); });
@@ -41,6 +57,7 @@ void ScriptDesk::on_steps(RequestId id, Request request) {
 }
 
 bool ScriptDesk::complete(pb::AtomicCommand& command) const {
+  if (is_too_long(command)) return true;                 // run() refuses it
   std::map<std::string_view, const std::string*> given;  // by earlier steps
   bool is_complete = true;
   for (pb::AtomicStep& step : *command.mutable_steps()) {
@@ -121,32 +138,32 @@ void ScriptDesk::run_waiter(uint64_t number, const ErrorReply* error) {
 }
 
 void ScriptDesk::run(Waiter waiter) {
-  // A short digest can stand for a long text, and all steps must fit into one message.
-  if (command_of(waiter.request)->ByteSizeLong() > kValueBytesMax + 2 * kScriptBytesMax) {
+  if (is_too_long(*command_of(waiter.request))) {
     return runtime_.answer(
-        waiter.id,
-        ErrorReply{ErrorReply::kTooBig,
-                   "the transaction has more than 16 MiB with the texts of its scripts"});
+        waiter.id, ErrorReply{ErrorReply::kTooBig,
+                              "the texts of the transaction's scripts have more than 64 MiB"});
   }
-  runtime_.inner.ask(
-      std::move(waiter.request), waiter.deadline, [this, id = waiter.id](Reply& reply) {
-        if (auto* const done = std::get_if<AtomicReply>(&reply)) {
-          for (pb::Publication& publication : *done->outcome.mutable_publications()) {
-            const auto sent = std::make_shared<const pb::Publication>(std::move(publication));
-            const int64_t receivers = broker_.publish(sent);
-            if (!sent->has_step() ||
-                std::cmp_greater_equal(sent->step(), done->outcome.steps_size()))
-              continue;
-            std::string& text =
-                *done->outcome.mutable_steps(static_cast<int>(sent->step()))->mutable_value();
-            text.clear();
-            ReplyWriter(text, Protocol::kResp2).integer(receivers);
-          }
-          done->outcome.clear_publications();
-        }
-        runtime_.count_error(reply);
-        runtime_.reply(id, std::move(reply));
-      });
+  runtime_.inner.ask(std::move(waiter.request), waiter.deadline, publishing_for(waiter.id));
+}
+
+InnerRequests::Then ScriptDesk::publishing_for(RequestId id) {
+  return [this, id](Reply& reply) {
+    if (auto* const done = std::get_if<AtomicReply>(&reply)) {
+      for (pb::Publication& publication : *done->outcome.mutable_publications()) {
+        const auto sent = std::make_shared<const pb::Publication>(std::move(publication));
+        const int64_t receivers = broker_.publish(sent);
+        if (!sent->has_step() || std::cmp_greater_equal(sent->step(), done->outcome.steps_size()))
+          continue;
+        std::string& text =
+            *done->outcome.mutable_steps(static_cast<int>(sent->step()))->mutable_value();
+        text.clear();
+        ReplyWriter(text, Protocol::kResp2).integer(receivers);
+      }
+      done->outcome.clear_publications();
+    }
+    runtime_.count_error(reply);
+    runtime_.reply(id, std::move(reply));
+  };
 }
 
 void ScriptDesk::on_script(RequestId id, ScriptRequest request) {

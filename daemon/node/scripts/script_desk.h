@@ -19,9 +19,10 @@ class ScriptDesk {
   ScriptDesk(Runtime& runtime, const ClusterState& cluster, Broker& broker)
       : runtime_(runtime), cluster_(cluster), broker_(broker) {}
 
-  static bool takes(const pb::AtomicCommand& command);
-  // REQUIRES of both: the view is set. Of this one: it takes the request's command.
-  void on_steps(RequestId id, Request request);
+  // Gives the request the texts of its scripts, and an id under which its messages are published.
+  // False: it has to wait() for them. REQUIRES of all three: the view is set.
+  bool prepare(RequestId& id, Request& request);
+  void wait(RequestId id, Request request);
   void on_script(RequestId id, ScriptRequest request);
   size_t running() const { return waiting_.size(); }
 
@@ -45,6 +46,9 @@ class ScriptDesk {
   void on_waited(uint64_t number);
   void run_waiter(uint64_t number, const ErrorReply* error);
   void run(Waiter waiter);
+  InnerRequests::Then publishing_for(RequestId id);
+  // A short digest can stand for a long text.
+  bool is_too_long(const pb::AtomicCommand& command) const;
 
   Runtime& runtime_;
   const ClusterState& cluster_;

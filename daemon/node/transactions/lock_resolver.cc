@@ -8,7 +8,7 @@
 
 namespace torc::node {
 
-void LockResolver::on_locked(LockedCommand locked) {
+void LockResolver::on_locked(CommandOutcome locked) {
   if (locked.outcome.reply && !runtime_.keeps(Rule::kReadAsksDecision))
     return runtime_.answer(locked.command.id, *std::move(locked.outcome.reply));
   const uint64_t number = ++last_number_;
@@ -38,7 +38,9 @@ void LockResolver::wait(const std::string& lock, uint64_t number) {
 
 bool LockResolver::may_abort(const Waiter& waiter, const Holder& holder) const {
   if (waiter.locked.outcome.reply) return false;
-  if (runtime_.now.at - holder.since >= kPatience) return true;
+  const Duration patience =
+      kPatience + kPatience * holder.lock.keys() / TransactionRequest::kKeysMax;
+  if (runtime_.now.at - holder.since >= patience) return true;
   // Only the younger waits for the older, so no two wait for each other.
   const auto* const atomic = waiter.locked.command.as<AtomicRequest>();
   if (atomic == nullptr) return false;
@@ -94,7 +96,7 @@ void LockResolver::on_decision(const std::string& lock, const Numbers& asked,
 }
 
 void LockResolver::on_ended(uint64_t number, bool is_committed) {
-  LockedCommand& locked = waiting_.at(number).locked;
+  CommandOutcome& locked = waiting_.at(number).locked;
   Command& command = locked.command;
   if (!is_committed && !locked.outcome.reply) {
     // In one step with the write, so that no other lock comes between.
@@ -120,10 +122,8 @@ void LockResolver::help(const std::string& lock, const std::string& key, uint64_
     pb::Decision::Key found;
     if (decision->keys_size() == 1) found = std::move(*decision->mutable_keys(0));
     found.set_name(key);
-    runtime_.inner.ask(unlock_request(lock, std::move(found)), {},
-                       [this, lock, key](Reply& unlocked) {
-                         on_helped(lock, key, std::holds_alternative<AtomicReply>(unlocked));
-                       });
+    unlock_as_decided(runtime_, lock, std::move(found),
+                      [this, lock, key](bool is_unlocked) { on_helped(lock, key, is_unlocked); });
   });
 }
 

@@ -17,17 +17,18 @@ namespace torc::node {
 class LockResolver {
  public:
   // A transaction that has held a writer up for so long is taken to have lost its coordinator.
+  // The largest have twice as long.
   static constexpr Duration kPatience = std::chrono::seconds(2);
 
   LockResolver(Runtime& runtime, Coordinator& coordinator)
       : runtime_(runtime), coordinator_(coordinator) {}
 
-  void on_locked(LockedCommand locked);
+  void on_locked(CommandOutcome locked);
   size_t running() const { return waiting_.size(); }
 
  private:
   struct Waiter {
-    LockedCommand locked;
+    CommandOutcome locked;
     Deadlines::Handle timer = 0;  // for its deadline
   };
   // Waiters by their numbers; some may have had their answer since.

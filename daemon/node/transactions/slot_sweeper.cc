@@ -1,7 +1,6 @@
 #include "daemon/node/transactions/slot_sweeper.h"
 
 #include <algorithm>
-#include <memory>
 #include <utility>
 
 #include "daemon/node/coordinator/request_rules.h"
@@ -47,9 +46,13 @@ void SlotSweeper::look_at(uint32_t slot) {
   if (!busy_.insert(slot).second) return;
   runtime_.inner.ask(decide_request(slot, {}, pb::Decide::ASK), {}, [this, slot](Reply& reply) {
     const auto decision = decision_in(reply);
-    if (decision && !decision->lock().empty() &&
-        std::exchange(seen_[slot], decision->lock()) == decision->lock())
-      return finish(slot, decision->lock());
+    if (pb::Lock lock; decision && lock.ParseFromString(decision->lock()) && lock.node() != 0) {
+      // The largest transactions take some looks longer.
+      constexpr uint32_t kKeysPerLook = 25'000;
+      Seen& seen = seen_[slot];
+      seen = {decision->lock(), seen.lock == decision->lock() ? seen.looks + 1 : 0};
+      if (seen.looks > lock.keys() / kKeysPerLook) return finish(slot, decision->lock());
+    }
     busy_.erase(slot);
   });
 }
@@ -70,22 +73,32 @@ void SlotSweeper::finish(uint32_t slot, const std::string& lock) {
 }
 
 void SlotSweeper::unlock_all(uint32_t slot, pb::Decision decision) {
-  struct Progress {
-    int awaited;
-    bool has_failed;
+  Finishing& finishing = finishing_[slot] = {std::move(decision)};
+  const auto on_done = [&finishing](bool is_done) {
+    finishing.has_failed |= !is_done;
+    finishing.window.done();
   };
-  const auto progress = std::make_shared<Progress>(decision.keys_size(), false);
-  for (pb::Decision::Key& key : *decision.mutable_keys()) {
-    const auto on_unlocked = [this, slot, progress, lock = decision.lock()](Reply& reply) {
-      // A causal key has no lock.
-      const auto* const error = std::get_if<ErrorReply>(&reply);
-      progress->has_failed |= error != nullptr && error->code != ErrorReply::kWrongType;
-      if (--progress->awaited > 0) return;
-      if (!progress->has_failed) return free(slot, lock);
-      busy_.erase(slot);
-    };
-    runtime_.inner.ask(unlock_request(decision.lock(), std::move(key)), {}, on_unlocked);
-  }
+  const auto unlock = [this, &finishing, on_done](size_t index) {
+    const pb::Decision& decided = finishing.decision;
+    unlock_as_decided(runtime_, decided.lock(), decided.keys(static_cast<int>(index)), on_done);
+    return true;
+  };
+  const auto drop_staged = [this, &finishing, on_done](size_t index) {
+    const std::string& key = finishing.decision.keys(static_cast<int>(index)).staged_at();
+    if (key.empty() || finishing.has_failed) return false;
+    runtime_.inner.ask(staging_request(key, std::nullopt), {}, [on_done](Reply& reply) {
+      on_done(!std::holds_alternative<ErrorReply>(reply));
+    });
+    return true;
+  };
+  const auto end = [this, slot] {
+    const auto ended = finishing_.extract(slot);
+    if (!ended.mapped().has_failed) return free(slot, ended.mapped().decision.lock());
+    busy_.erase(slot);
+  };
+  const auto count = static_cast<size_t>(finishing.decision.keys_size());
+  finishing.window.start(count, unlock,
+                         [=, &finishing] { finishing.window.start(count, drop_staged, end); });
 }
 
 void SlotSweeper::free(uint32_t slot, const std::string& lock) {

@@ -11,6 +11,7 @@
 
 #include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/runtime.h"
+#include "daemon/node/transactions/window.h"
 
 namespace torc::node {
 
@@ -26,6 +27,16 @@ class SlotSweeper final : public Part {
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
 
  private:
+  struct Seen {
+    std::string lock{};
+    uint32_t looks = 0;  // have found it again
+  };
+  struct Finishing {
+    pb::Decision decision{};
+    Window window{};
+    bool has_failed = false;
+  };
+
   void look_at(uint32_t slot);
   void finish(uint32_t slot, const std::string& lock);
   void unlock_all(uint32_t slot, pb::Decision decision);
@@ -33,9 +44,10 @@ class SlotSweeper final : public Part {
 
   Runtime& runtime_;
   const ClusterState& cluster_;
-  std::vector<uint32_t> reading_;         // the slots that storage was asked for
-  std::map<uint32_t, std::string> seen_;  // their locks, as last found
-  std::set<uint32_t> busy_;               // it looks at them, or finishes them
+  std::vector<uint32_t> reading_;  // the slots that storage was asked for
+  std::map<uint32_t, Seen> seen_;
+  std::map<uint32_t, Finishing> finishing_;
+  std::set<uint32_t> busy_;  // it looks at them, or finishes them
 };
 
 }  // namespace torc::node

@@ -25,12 +25,45 @@ std::optional<pb::Decision> decision_in(const Reply& reply) {
   return decision;
 }
 
-AtomicRequest unlock_request(const std::string& lock, pb::Decision::Key key) {
-  AtomicRequest request{.key = std::move(*key.mutable_name()), .command = {}};
+AtomicRequest unlock_request(const std::string& lock, std::string key,
+                             std::optional<pb::Written> written) {
+  AtomicRequest request{.key = std::move(key), .command = {}};
   pb::Unlock& unlock = *request.command.mutable_unlock();
   unlock.set_lock(lock);
-  if (key.has_written()) *unlock.mutable_written() = std::move(*key.mutable_written());
+  if (written) *unlock.mutable_written() = *std::move(written);
   return request;
+}
+
+PutRequest staging_request(std::string key, std::optional<std::string> value) {
+  PutRequest request;
+  request.key = std::move(key);
+  request.tombstone = !value;
+  if (value) request.value = *std::move(value);
+  return request;
+}
+
+void unlock_as_decided(Runtime& runtime, const std::string& lock, pb::Decision::Key key,
+                       std::function<void(bool)> then) {
+  if (key.has_written() && !key.staged_at().empty()) {
+    GetRequest read{std::move(*key.mutable_staged_at()), {}};
+    key.clear_staged_at();
+    return runtime.inner.ask(std::move(read), {},
+                             [&runtime, lock, key, then](Reply& reply) mutable {
+                               const auto* const staged = std::get_if<GetReply>(&reply);
+                               // It is deleted only after the last lock.
+                               if (staged == nullptr || !staged->found)
+                                 return then(staged != nullptr);
+                               key.mutable_written()->set_value(std::string(staged->value()));
+                               unlock_as_decided(runtime, lock, std::move(key), then);
+                             });
+  }
+  std::optional<pb::Written> written;
+  if (key.has_written()) written = std::move(*key.mutable_written());
+  runtime.inner.ask(unlock_request(lock, key.name(), std::move(written)), {}, [then](Reply& reply) {
+    // A causal key has no lock.
+    const auto* const error = std::get_if<ErrorReply>(&reply);
+    then(error == nullptr || error->code == ErrorReply::kWrongType);
+  });
 }
 
 Slots::Slot Slots::take() {

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -16,6 +17,7 @@ namespace torc::node {
 
 using storage::kSlots;
 using storage::slot_key;
+using storage::staged_key;
 
 // A request to the slot of this lock. Further fields are set through the second function.
 AtomicRequest decide_request(uint32_t slot, const std::string& lock, pb::Decide::Verb verb);
@@ -25,7 +27,14 @@ inline pb::Decide& decide_of(AtomicRequest& request) {
 // Nullopt if the request has failed.
 std::optional<pb::Decision> decision_in(const Reply& reply);
 
-AtomicRequest unlock_request(const std::string& lock, pb::Decision::Key key);
+AtomicRequest unlock_request(const std::string& lock, std::string key,
+                             std::optional<pb::Written> written);
+// Without a value it deletes.
+PutRequest staging_request(std::string key, std::optional<std::string> value);
+// In place of the coordinator: unlocks a key as the decision has it. `then` is told whether the
+// lock is gone.
+void unlock_as_decided(Runtime& runtime, const std::string& lock, pb::Decision::Key key,
+                       std::function<void(bool)> then);
 
 class Slots {
  public:

@@ -1,6 +1,6 @@
-// Transaction: one transaction at its coordinator, in the steps that README.md describes. An
-// attempt that an older transaction has aborted is followed by another, until the deadline. Driven
-// by its inner requests; it must live until it has called `on_end`.
+// Transaction: the requests of one or more clients under one decision, in the steps that README.md
+// describes. An attempt that an older transaction has aborted is followed by another, until the
+// deadline. Driven by its inner requests; it must live until it has called `on_end`.
 #pragma once
 
 #include <functional>
@@ -8,51 +8,50 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/time_state.h"
-#include "daemon/node/time/expiry_clock.h"
-#include "daemon/node/transactions/slots.h"
-#include "daemon/node/values/keyspace.h"
+#include "daemon/node/transactions/steps_run.h"
+#include "daemon/node/transactions/window.h"
 
 namespace torc::node {
 
-struct TransactionServices {
-  Runtime& runtime;
-  const TimeState& time;
-  const ExpiryClock& expiry;
-  Slots slots;
-  size_t large_bytes = 0;  // of values above kSmallBytesMax, that all transactions hold
-};
-
 class Transaction {
  public:
-  // Of the values that one transaction reads, and likewise of those that it writes.
-  static constexpr size_t kBytesMax = kValueBytesMax;
+  struct Client {
+    RequestId id;
+    RequestPointer request;
+    Instant deadline;
+  };
 
-  Transaction(TransactionServices& services, RequestId id, TransactionRequest request,
-              pb::Lock lock, Instant deadline);
+  // `name` has the node and the age. REQUIRES: all have one level, and one that watches keys
+  // is alone.
+  Transaction(TransactionServices& services, std::vector<Client> clients, pb::Lock name);
 
-  // `on_end` is called last: the client has its answer, and the keys are let go.
-  void start(std::function<void()> on_end);
-  // Instead of start().
-  void refuse(std::string why);
-  const std::vector<TransactionRequest::Key>& keys() const { return request_.keys; }
+  // `on_end` is called last, when the keys are let go. Several clients get no error, since it may
+  // be of only one: then nothing has happened, and each is to try alone.
+  void start(std::function<void(bool is_answered)> on_end);
 
  private:
+  enum class Held : uint8_t { kNo, kPerhaps, kYes };
+  struct Part {
+    const TransactionRequest::Key* key;
+    bool needs_value;
+    Held held = Held::kNo;
+    std::optional<pb::Written> written{};
+  };
+
   void open();
-  void on_opened(Reply& reply);
+  // Calls `then` if the decision is still this attempt's.
+  void decide(pb::Decide::Verb verb, void (Transaction::*then)());
+  void lock_all();
   void lock(size_t index, size_t bytes_max);
-  void on_locked(size_t index, size_t bytes_max, Reply& reply);
-  // All keys are locked, or the attempt has failed.
-  void go_on();
-  // On another thread if they take long.
-  void run_steps();
-  void on_run(const Keyspace& keyspace, pb::AtomicOutcome outcome);
-  void conclude();
+  void on_locked(size_t index, Reply& reply);
+  void run();
+  void on_run(StepsRun& run);
+  void stage();
   void commit();
-  void on_committed(Reply& reply);
   void unlock_all();
+  void drop_staged();
   // All that this attempt has asked for is answered.
-  void end_attempt(bool is_unlocked);
+  void end_attempt();
 
   // The attempt will not commit, and this is the answer. The first one counts.
   void fail(Reply reply);
@@ -62,27 +61,28 @@ class Transaction {
 
   TransactionServices& services_;
   Runtime& runtime_;
-  const RequestId id_;
-  const TransactionRequest request_;
+  const std::vector<Client> clients_;
   const Instant deadline_;
-  std::function<void()> on_end_;
+  const Instant locking_until_;
+  std::vector<Part> parts_;  // by name
+  std::function<void(bool)> on_end_;
   pb::Lock name_;  // of the attempt
   uint32_t errors_ = 0;
   bool is_answered_ = false;
 
   // Of the attempt.
-  enum class Held : uint8_t { kNo, kPerhaps, kYes };
   std::string lock_;  // name_, encoded
   Slots::Slot slot_;
   std::vector<Key> keys_;
-  std::vector<Held> held_;
   pb::Decision decision_;
-  Deadlines::Handle job_timer_ = 0;
-  size_t awaited_ = 0;
-  size_t large_bytes_ = 0;
-  Reply reply_;
-  bool has_failed_ = false;
+  Window window_;
+  ReadBytes bytes_;
+  std::vector<Reply> replies_;
+  std::optional<Reply> failure_;
   bool may_retry_ = false;
+  bool may_have_happened_ = false;
+  bool is_staged_ = false;
+  bool is_clean_ = false;  // nothing of it stands in any key, once it has unlocked
 };
 
 }  // namespace torc::node

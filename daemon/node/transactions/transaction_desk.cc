@@ -1,60 +1,170 @@
 #include "daemon/node/transactions/transaction_desk.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "daemon/node/coordinator/request_rules.h"
+#include "daemon/node/values/steps.h"
 
 namespace torc::node {
+namespace {
+
+// Of transactions that run together. The more keys, the likelier one of them makes all wait.
+constexpr size_t kSharedKeysMax = 64;
+constexpr size_t kSharedMax = 256;
+
+size_t keys_at_once(const TransactionRequest& request) {
+  return std::min(request.keys.size(), Window::kSize);
+}
+
+}  // namespace
 
 void TransactionDesk::on_request(RequestId id, TransactionRequest request, Instant deadline) {
   for (const TransactionRequest::Key& key : request.keys) {
     auto refusal = refusal_of_level(runtime_, cluster_, key.name, request.level);
     if (refusal) return runtime_.answer(id, *std::move(refusal));
   }
+  size_t bytes = 0;
+  for (const pb::AtomicStep& step : request.command.steps()) bytes += step.value().size();
   if (deadline == Instant()) deadline = runtime_.now.at + request_timeout(*cluster_.view);
-  pb::Lock lock;
-  lock.set_node(cluster_.self.value);
-  lock.set_age(runtime_.tick());
-  auto transaction =
-      std::make_unique<Transaction>(services_, id, std::move(request), std::move(lock), deadline);
+  constexpr Duration kTimePerWindow = std::chrono::milliseconds(200);
+  deadline += request.keys.size() / Window::kSize * kTimePerWindow + 4 * carrying_time(bytes);
 
+  const bool watches = std::ranges::any_of(
+      request.keys, [](const TransactionRequest::Key& key) { return key.watch.is_watched(); });
+  const bool needs_locks = !request.keys.empty() && (watches || !only_reads(request.command));
+  const bool may_share = !watches && request.level == Level() && bytes <= kSmallBytesMax &&
+                         request.keys.size() <= kSharedKeysMax;
   const uint64_t number = ++last_number_;
-  Entry& entry = entries_[number] = {std::move(transaction)};
-  for (const TransactionRequest::Key& key : entry.transaction->keys()) {
-    std::set<uint64_t>& line = lines_[key.name];
-    entry.behind += !line.empty();
-    line.insert(number);
-  }
-  if (entry.behind == 0) ready_.insert(number);
-  // Not until its deadline: one that begins at the last moment ends with an unknown outcome.
-  entry.timer = runtime_.inner.at(deadline - (deadline - runtime_.now.at) / 5, [this, number] {
-    entries_.at(number).transaction->refuse(
-        "nothing has happened: earlier transactions took too long");
-    remove(number);
-  });
-  start_ready();
+  entries_[number] = {{id, std::make_shared<TransactionRequest>(std::move(request)), deadline},
+                      needs_locks ? runtime_.tick() : 0,
+                      may_share};
+  if (needs_locks) return enter_lines(number);
+  ready_.empty() && running_keys_ < kRunningKeysMax ? start_snapshot(number) : wait(number);
 }
 
-void TransactionDesk::start_ready() {
-  while (!ready_.empty() && running_ < kRunningMax && running_keys_ < kRunningKeysMax) {
-    const uint64_t number = ready_.extract(ready_.begin()).value();
-    Entry& entry = entries_.at(number);
-    const size_t keys = entry.transaction->keys().size();
-    runtime_.inner.cancel(entry.timer);
-    ++running_;
-    running_keys_ += keys;
-    entry.transaction->start([this, number, keys] {
-      --running_;
-      running_keys_ -= keys;
-      remove(number);
-    });
+void TransactionDesk::enter_lines(uint64_t number) {
+  Entry& entry = entries_.at(number);
+  entry.is_in_lines = true;
+  for (const TransactionRequest::Key& key : entry.client.request->keys) {
+    std::set<uint64_t>& line = lines_[key.name];
+    entry.behind += line.empty() ? 0 : 1;
+    line.insert(number);
   }
+  wait(number);
+}
+
+void TransactionDesk::wait(uint64_t number) {
+  Entry& entry = entries_.at(number);
+  entry.is_running = false;
+  if (entry.behind == 0) ready_.insert(number);
+  // Not until its deadline: one that begins at the last moment ends with an unknown outcome.
+  const Instant until = entry.client.deadline - request_timeout(*cluster_.view) / 5;
+  entry.timer = runtime_.inner.at(until, [this, number] {
+    const Transaction::Client& client = entries_.at(number).client;
+    runtime_.answer(client.id,
+                    ErrorReply{ErrorReply::kUnavailable,
+                               "nothing has happened: earlier transactions took too long"},
+                    client.deadline);
+    remove(number);
+  });
+  start_soon();
+}
+
+// At the end of the turn, so that all of it can share a decision.
+void TransactionDesk::start_soon() {
+  if (ready_.empty() || std::exchange(is_start_due_, true)) return;
+  runtime_.inner.at(runtime_.now.at, [this] {
+    while (!ready_.empty() && running_ < kRunningMax && running_keys_ < kRunningKeysMax) {
+      const uint64_t number = ready_.extract(ready_.begin()).value();
+      entries_.at(number).is_in_lines ? start_transaction(number) : start_snapshot(number);
+    }
+    is_start_due_ = false;
+  });
+}
+
+void TransactionDesk::start_snapshot(uint64_t number) {
+  Entry& entry = entries_.at(number);
+  runtime_.inner.cancel(entry.timer);
+  const size_t keys = keys_at_once(*entry.client.request);
+  running_keys_ += keys;
+  entry.snapshot =
+      std::make_unique<Snapshot>(services_, entry.client.request, entry.client.deadline);
+  entry.snapshot->start([this, number, keys](std::optional<Reply> reply) {
+    running_keys_ -= keys;
+    auto ended = entries_.extract(number);
+    Entry& done = ended.mapped();
+    if (reply) {
+      runtime_.answer(done.client.id, *std::move(reply), done.client.deadline);
+      return start_soon();
+    }
+    entries_[++last_number_] = {done.client, runtime_.tick(), done.may_share};
+    enter_lines(last_number_);
+  });
+}
+
+TransactionDesk::Numbers TransactionDesk::gather(uint64_t first) const {
+  Numbers numbers{first};
+  auto at = entries_.find(first);
+  if (!at->second.may_share) return numbers;
+  size_t keys = at->second.client.request->keys.size();
+  // A slow script is to hold up only its own keys.
+  const bool takes_others = !has_script(at->second.client.request->command);
+  for (size_t looks = 0; ++at != entries_.end() && looks < kSharedMax; ++looks) {
+    const auto& [number, entry] = *at;
+    if (!entry.may_share || !entry.is_in_lines || entry.is_running) continue;
+    const TransactionRequest& request = *entry.client.request;
+    size_t new_keys = 0;
+    const bool waits_for_these = std::ranges::all_of(request.keys, [&](const auto& key) {
+      const std::set<uint64_t>& line = lines_.find(key.name)->second;
+      const auto own = line.find(at->first);
+      new_keys += own == line.begin() ? 1 : 0;
+      return own == line.begin() || std::ranges::binary_search(numbers, *std::prev(own));
+    });
+    const bool is_apart = new_keys == request.keys.size();
+    if (!waits_for_these || keys + new_keys > kSharedKeysMax ||
+        (is_apart && (!takes_others || has_script(request.command)))) {
+      continue;
+    }
+    keys += new_keys;
+    numbers.push_back(number);
+  }
+  return numbers;
+}
+
+void TransactionDesk::start_transaction(uint64_t first) {
+  const Numbers numbers = gather(first);
+  std::vector<Transaction::Client> clients;
+  for (const uint64_t number : numbers) {
+    Entry& entry = entries_.at(number);
+    entry.is_running = true;
+    runtime_.inner.cancel(entry.timer);
+    ready_.erase(number);
+    clients.push_back(entry.client);
+  }
+  Entry& entry = entries_.at(first);
+  pb::Lock name;
+  name.set_node(cluster_.self.value);
+  name.set_age(entry.age);
+  const size_t keys = numbers.size() > 1 ? kSharedKeysMax : keys_at_once(*entry.client.request);
+  ++running_;
+  running_keys_ += keys;
+  entry.transaction = std::make_unique<Transaction>(services_, std::move(clients), std::move(name));
+  entry.transaction->start([this, numbers, keys](bool is_answered) {
+    --running_;
+    running_keys_ -= keys;
+    for (const uint64_t number : numbers) {
+      entries_.at(number).may_share = false;
+      is_answered ? remove(number) : wait(number);
+    }
+  });
 }
 
 void TransactionDesk::remove(uint64_t number) {
   const auto removed = entries_.extract(number);
   ready_.erase(number);
-  for (const TransactionRequest::Key& key : removed.mapped().transaction->keys()) {
+  for (const TransactionRequest::Key& key : removed.mapped().client.request->keys) {
+    if (!removed.mapped().is_in_lines) break;
     const auto line = lines_.find(key.name);
     const bool was_first = *line->second.begin() == number;
     line->second.erase(number);
@@ -65,7 +175,7 @@ void TransactionDesk::remove(uint64_t number) {
       ready_.insert(next);
     }
   }
-  start_ready();
+  start_soon();
 }
 
 }  // namespace torc::node

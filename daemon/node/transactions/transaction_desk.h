@@ -1,6 +1,6 @@
 // TransactionDesk: lets the transactions of this daemon's clients begin. Those that share a key run
-// one after the other, in the order in which they came, so that only transactions of different
-// daemons meet at a lock. Driven by its Node.
+// in the order in which they came, so that only transactions of different daemons meet at a lock.
+// Small ones that wait at the same time run together. Driven by its Node.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +8,9 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <vector>
 
+#include "daemon/node/transactions/snapshot.h"
 #include "daemon/node/transactions/transaction.h"
 
 namespace torc::node {
@@ -16,27 +18,40 @@ namespace torc::node {
 class TransactionDesk {
  public:
   static constexpr size_t kRunningMax = kSlots / 4;
-  // Of those that run. Each brings a value of up to kSmallBytesMax.
-  static constexpr size_t kRunningKeysMax = 4 * TransactionRequest::kKeysMax;
+  // That are being read at one time. Each brings a value of up to kSmallBytesMax.
+  static constexpr size_t kRunningKeysMax = 4 * Window::kSize;
 
   TransactionDesk(Runtime& runtime, const ClusterState& cluster, const TimeState& time,
-                  const ExpiryClock& expiry)
+                  const ExpiryClock& expiry, Coordinator& coordinator)
       : runtime_(runtime),
         cluster_(cluster),
-        services_{runtime, time, expiry, {runtime, cluster}} {}
+        services_{runtime, time, expiry, coordinator, {runtime, cluster}} {}
 
-  // Without a deadline it has the usual time. REQUIRES: the view is set.
+  // Without a deadline it has the usual time. A large one has more. REQUIRES: the view is set.
   void on_request(RequestId id, TransactionRequest request, Instant deadline);
   size_t running() const { return entries_.size(); }
 
  private:
+  using Numbers = std::vector<uint64_t>;
   struct Entry {
-    std::unique_ptr<Transaction> transaction;
+    Transaction::Client client;
+    uint64_t age = 0;
+    bool may_share = false;
+    bool is_in_lines = false;  // else it needs no locks
+    bool is_running = false;
     size_t behind = 0;            // on so many keys it is not the first
     Deadlines::Handle timer = 0;  // while it waits
+    std::unique_ptr<Snapshot> snapshot{};
+    std::unique_ptr<Transaction> transaction{};  // of the first of those that run together
   };
 
-  void start_ready();
+  void enter_lines(uint64_t number);
+  void wait(uint64_t number);
+  void start_soon();
+  void start_snapshot(uint64_t number);
+  void start_transaction(uint64_t first);
+  // That one, and later ones that wait for nothing but these.
+  Numbers gather(uint64_t first) const;
   void remove(uint64_t number);
 
   Runtime& runtime_;
@@ -48,6 +63,7 @@ class TransactionDesk {
   uint64_t last_number_ = 0;
   size_t running_ = 0;
   size_t running_keys_ = 0;
+  bool is_start_due_ = false;
 };
 
 }  // namespace torc::node

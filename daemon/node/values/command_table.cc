@@ -37,7 +37,7 @@ constexpr auto kRows = std::to_array<ValueCommand>({
     {{"INCRBY", 3, kWritesFast, kOneKey, "string", "Adds a number to an integer"}, commands::add, outlooks::add},
     {{"INCRBYFLOAT", 3, kWritesFast, kOneKey, "string", "Adds a decimal number to another"}, commands::incrbyfloat, outlooks::incrbyfloat},
     {{"MGET", -2, kReadsFast, kAllKeys, "string", "Reads several values"}, commands::mget},
-    {{"MSET", -3, kWrites, kPairs, "string", "Writes several values; in one step only inside MULTI or a script"}, commands::mset, outlooks::mset},
+    {{"MSET", -3, kWrites, kPairs, "string", "Writes several values"}, commands::mset, outlooks::mset},
     {{"MSETNX", -3, kWrites, kPairs, "string", "Writes several values if none of the keys has one"}, commands::mset},
     {{"PSETEX", 4, kWrites, kOneKey, "string", "Writes a value that expires after milliseconds"}, commands::setex, outlooks::setex},
     {{"SET", -3, kWrites, kOneKey, "string", "Writes a value"}, commands::set, outlooks::set},

@@ -11,7 +11,7 @@ bool change_decision(const pb::Decide& step, pb::Decision& held) {
   const bool is_pending = is_meant && held.state() == pb::Decision::PENDING;
   switch (step.verb()) {
     case pb::Decide::OPEN:
-      if (!held.lock().empty() && held.lock() != step.spent()) return false;
+      if (!held.lock().empty() && held.lock() != step.spent() && !is_pending) return false;
       held = step.decision();
       held.set_state(pb::Decision::PENDING);
       return true;

@@ -111,26 +111,42 @@ void autopilot(const Arguments& arguments, Connection&, Action& action) {
   request_document(request, action);
 }
 
-// [CREATE name [ID number] | DELETE name | ABOUT name]
+// [PREPARE name | HOLD id ms | RELEASE id | CREATE name [ID id] | DELETE name | ABOUT name]
 void backup(const Arguments& arguments, Connection&, Action& action) {
-  storage::BackupStep step;
-  std::optional<int64_t> id = 0;
-  if (arguments.size() > 1) {
-    const bool creates = equals_word(arguments[1], "CREATE");
-    const bool deletes = equals_word(arguments[1], "DELETE");
-    const bool has_id = creates && arguments.size() == 5 && equals_word(arguments[3], "ID");
-    if (has_id) id = parse_integer(arguments[4]);
-    if ((arguments.size() != 3 && !has_id) || !id ||
-        !(creates || deletes || equals_word(arguments[1], "ABOUT"))) {
-      return answer_error(
-          "ERR syntax error: TORC.BACKUP [CREATE name [ID number] | DELETE name | ABOUT name]",
-          action);
+  using enum storage::BackupStep::Kind;
+  const auto is = [&](std::string_view verb, size_t count) {
+    return arguments.size() == count && equals_word(arguments[1], verb);
+  };
+  bool is_sound = true;
+  const auto number = [&](size_t index, int64_t max = INT64_MAX) {
+    const int64_t value = parse_integer(arguments[index]).value_or(0);
+    is_sound &= value > 0 && value <= max;
+    return value;
+  };
+  node::BackupRequest request;
+  if (is("HOLD", 4)) {
+    request.id = number(2);
+    request.hold_ms = static_cast<uint32_t>(number(3, node::BackupRequest::kHoldMsMax));
+  } else if (is("RELEASE", 3)) {
+    request.id = number(2);
+    request.hold_ms = 0;
+  } else if (is("CREATE", 5) && equals_word(arguments[3], "ID")) {
+    request.id = number(4);
+    request.step = {.kind = kCreate, .name = std::string(arguments[2])};
+  } else if (arguments.size() > 1) {
+    for (const auto& [verb, kind] : {std::pair("PREPARE", kPrepare), std::pair("CREATE", kCreate),
+                                     std::pair("DELETE", kDelete), std::pair("ABOUT", kAbout)}) {
+      if (is(verb, 3)) request.step = {.kind = kind, .name = std::string(arguments[2])};
     }
-    using enum storage::BackupStep::Kind;
-    step.kind = creates ? kCreate : deletes ? kDelete : kAbout;
-    step.name = arguments[2];
+    is_sound = request.step.kind != kList;
   }
-  request_document(node::BackupRequest{std::move(step), *id}, action);
+  if (!is_sound) {
+    return answer_error(
+        "ERR syntax error: TORC.BACKUP [PREPARE name | HOLD id ms | RELEASE id | "
+        "CREATE name [ID id] | DELETE name | ABOUT name]",
+        action);
+  }
+  request_document(std::move(request), action);
 }
 
 // [PARTITION p]

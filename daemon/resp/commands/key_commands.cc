@@ -1,4 +1,4 @@
-// GET, and the commands that become one request for each key.
+// GET, and the commands that become one request for each key if they cannot be one for all.
 #include <algorithm>
 #include <functional>
 #include <optional>
@@ -17,7 +17,37 @@
 namespace torc::resp {
 namespace {
 
-void request_each_key(Rendering part, Rendering end, Action::Part request, Action& action) {
+// Weak levels promise no moment, and a transaction would need a majority.
+bool may_be_whole(const Arguments& arguments, Action::Part part, const Connection& connection) {
+  const size_t stride = part == Action::Part::kSet ? 2 : 1;
+  const size_t keys = (arguments.size() - 1) / stride;
+  const node::Level level =
+      part == Action::Part::kGet ? connection.read_level : connection.write_level;
+  const bool is_weak = level.kind == node::Level::kOne || level.kind == node::Level::kSloppy ||
+                       (level.kind == node::Level::kCount && level.count == 1);
+  if (keys == 1 || keys > node::TransactionRequest::kKeysMax || is_weak ||
+      connection.transaction.is_open) {
+    return false;
+  }
+  for (size_t i = 1 + stride; i < arguments.size(); i += stride) {
+    if (arguments[i] != arguments[1]) return true;
+  }
+  return false;
+}
+
+void request_each_key(const Arguments& arguments, Rendering part, Rendering end,
+                      Action::Part request, Connection& connection, Action& action) {
+  if (may_be_whole(arguments, request, connection)) {
+    handlers::call(arguments, connection, action);
+    action.is_whole_first = !is_error(action);
+    action.is_refused = false;
+    action.answer.clear();
+    if (action.is_whole_first && request == Action::Part::kGet) {
+      auto& whole = std::get<node::TransactionRequest>(action.request);
+      whole.level = connection.read_level;
+      for (auto& key : whole.keys) key.needs_value = part == Rendering::kPartValue;
+    }
+  }
   action.kind = Action::Kind::kEachKey;
   action.rendering = part;
   action.end = end;
@@ -26,9 +56,9 @@ void request_each_key(Rendering part, Rendering end, Action::Part request, Actio
   action.next_key = 1;
 }
 
-// Of a key that is named several times, only the last value is written. Writes to one key run one
-// after another, so a thousand of them would take a thousand syncs. The keys are sorted, since a
-// table would be slow for those that were chosen for their hashes.
+// Of a key that is named several times, only the last value is written. Weak writes to one key run
+// one after another, so a thousand of them would take a thousand syncs. The keys are sorted, since
+// a table would be slow for those that were chosen for their hashes.
 void drop_repeated(const Arguments& arguments, std::vector<size_t>& keys) {
   struct Named {
     size_t hash;  // compared first, since that is quick
@@ -113,6 +143,16 @@ bool name_next_keys(const Arguments& arguments, Action& action) {
   return !action.keys.empty();
 }
 
+bool needs_parts(const Action& action, const node::Reply& reply) {
+  if (const auto* const done = std::get_if<node::AtomicReply>(&reply))
+    return action.part == Action::Part::kGet &&
+           done->outcome.steps(0).error().starts_with("TOOBIG");
+  const auto code = std::get<node::ErrorReply>(reply).code;
+  // A transaction needs room on the disks, and a deletion is to make some.
+  return code == node::ErrorReply::kTooBig ||
+         (code == node::ErrorReply::kDiskFull && action.part == Action::Part::kDelete);
+}
+
 node::Request part_request(const Action& action, const Arguments& arguments, size_t part,
                            const Connection& connection) {
   const size_t i = action.keys[part];
@@ -141,22 +181,25 @@ void get(const Arguments& arguments, Connection& connection, Action& action) {
   request_get(arguments[1], connection.read_level, Rendering::kValue, action);
 }
 
-void del(const Arguments& arguments, Connection&, Action& action) {
+void del(const Arguments& arguments, Connection& connection, Action& action) {
   if (!check_keys(arguments, 1, action)) return;
-  request_each_key(Rendering::kPartExisted, Rendering::kEndCount, Action::Part::kDelete, action);
+  request_each_key(arguments, Rendering::kPartExisted, Rendering::kEndCount, Action::Part::kDelete,
+                   connection, action);
 }
 
-void exists(const Arguments& arguments, Connection&, Action& action) {
+void exists(const Arguments& arguments, Connection& connection, Action& action) {
   if (!check_keys(arguments, 1, action)) return;
-  request_each_key(Rendering::kPartFound, Rendering::kEndCount, Action::Part::kGet, action);
+  request_each_key(arguments, Rendering::kPartFound, Rendering::kEndCount, Action::Part::kGet,
+                   connection, action);
 }
 
-void mget(const Arguments& arguments, Connection&, Action& action) {
+void mget(const Arguments& arguments, Connection& connection, Action& action) {
   if (!check_keys(arguments, 1, action)) return;
-  request_each_key(Rendering::kPartValue, Rendering::kEndValues, Action::Part::kGet, action);
+  request_each_key(arguments, Rendering::kPartValue, Rendering::kEndValues, Action::Part::kGet,
+                   connection, action);
 }
 
-void mset(const Arguments& arguments, Connection&, Action& action) {
+void mset(const Arguments& arguments, Connection& connection, Action& action) {
   if (arguments.size() % 2 == 0) {
     return answer_error("ERR wrong number of arguments for 'mset' command", action);
   }
@@ -164,7 +207,8 @@ void mset(const Arguments& arguments, Connection&, Action& action) {
   for (size_t i = 2; i < arguments.size(); i += 2) {
     if (!check_value(arguments[i], action)) return;
   }
-  request_each_key(Rendering::kPartOk, Rendering::kEndOk, Action::Part::kSet, action);
+  request_each_key(arguments, Rendering::kPartOk, Rendering::kEndOk, Action::Part::kSet, connection,
+                   action);
 }
 
 }  // namespace handlers

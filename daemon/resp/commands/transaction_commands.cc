@@ -50,7 +50,7 @@ void prepare_queued(const Command& command, const Arguments& arguments, Connecti
 void queue(const Command& command, const Arguments& arguments, Connection& connection,
            Action& action) {
   Transaction& transaction = connection.transaction;
-  transaction.is_barrier |= std::exchange(action.is_barrier, false);
+  action.is_barrier = false;
   if (action.kind == Action::Kind::kAnswer && !action.answer.empty()) {
     transaction.add_text(std::move(action.answer));
   } else if (is_question(command, arguments)) {
@@ -94,7 +94,6 @@ void exec(const Arguments&, Connection& connection, Action& action) {
   action.kind = Action::Kind::kTransaction;
   action.exec = {std::move(transaction.answers), std::move(transaction.questions),
                  transaction.take_request()};
-  action.is_barrier = transaction.is_barrier;
 }
 
 void watch(const Arguments& arguments, Connection& connection, Action& action) {

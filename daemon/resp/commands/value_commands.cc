@@ -59,10 +59,13 @@ std::optional<CommandKeys> checked_keys(const Command& command, const Arguments&
   std::ranges::sort(keys);
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
   if (keys.size() == 1) return CommandKeys{.only = keys.front()};
-  if (keys.size() <= node::TransactionRequest::kKeysMax)
+  size_t bytes = 0;
+  for (const std::string_view key : keys) bytes += key.size();
+  if (keys.size() <= node::TransactionRequest::kKeysMax && bytes <= Transaction::kKeyBytesMax)
     return CommandKeys{.others = std::move(keys)};
   answer_refusal("TOOBIG one step can have at most " +
-                     std::to_string(node::TransactionRequest::kKeysMax) + " keys",
+                     std::to_string(node::TransactionRequest::kKeysMax) + " keys, of " +
+                     std::to_string(Transaction::kKeyBytesMax >> 20) + " MiB together",
                  action);
   return std::nullopt;
 }
@@ -79,7 +82,6 @@ pb::AtomicStep& request_step(const CommandKeys& keys, node::Level level, Connect
     for (const std::string_view key : keys.others)
       transaction.keys.push_back({std::string(key), !action.step.replaces});
     action.request = std::move(transaction);
-    action.is_barrier = true;
   }
   pb::AtomicStep& step = *node::command_of(action.request)->add_steps();
   step.set_is_resp3(connection.protocol == Protocol::kResp3);
@@ -163,17 +165,6 @@ bool check_script(std::string_view script, Action& action) {
   return false;
 }
 
-// Libraries send EVALSHA right behind the first EVAL of a script, which must not be overtaken.
-bool is_new_script(const std::string& sha, Connection& connection) {
-  constexpr size_t kRememberedMax = 32;
-  std::vector<size_t>& known = connection.scripts;
-  const size_t hash = std::hash<std::string>()(sha);
-  if (std::ranges::count(known, hash) > 0) return false;
-  if (known.size() == kRememberedMax) known.erase(known.begin());
-  known.push_back(hash);
-  return true;
-}
-
 }  // namespace
 
 void request_call(std::initializer_list<std::string_view> words, node::Level write_level,
@@ -209,7 +200,6 @@ void eval(const Arguments& arguments, Connection& connection, Action& action) {
   step.set_wants_value(true);
   step.set_sha(has_text ? node::sha_of(arguments[1]) : lower_case(arguments[1]));
   if (has_text) step.set_script(std::string(arguments[1]));
-  action.is_barrier |= has_text && is_new_script(step.sha(), connection);
 }
 
 void script(const Arguments& arguments, Connection& /*connection*/, Action& action) {
@@ -239,7 +229,6 @@ void script(const Arguments& arguments, Connection& /*connection*/, Action& acti
     return answer_error("ERR SCRIPT FLUSH only support SYNC|ASYNC option", action);
   }
   request(std::move(asked), Rendering::kReply, action);
-  action.is_barrier = true;
 }
 
 }  // namespace handlers

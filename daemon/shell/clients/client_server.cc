@@ -125,7 +125,8 @@ uint64_t ClientServer::timing_weight(node::RequestId id) {
 void ClientServer::on_client_command(node::RequestId id, node::Request&& request) {
   const auto* const get = std::get_if<node::GetRequest>(&request);
   const auto* const put = std::get_if<node::PutRequest>(&request);
-  stats_.commands += get != nullptr ? get->commands : put != nullptr ? put->commands : 1;
+  if (const node::Chain* const chain = node::chain_of(request); !chain || !chain->is_counted)
+    stats_.commands += get != nullptr ? get->commands : put != nullptr ? put->commands : 1;
   const bool is_of_keys = get != nullptr || put != nullptr || node::command_of(request) != nullptr;
   if (const uint64_t weight = is_of_keys ? timing_weight(id) : 0; weight != 0) {
     first_running_ += weight == 1 ? 1 : 0;
@@ -144,7 +145,7 @@ void ClientServer::on_reply(node::RequestId id, node::Reply&& reply) {
     const auto timed = timed_.extract(id);
     const uint64_t weight = timed.empty() ? 0 : timed.mapped().weight;
     first_running_ -= weight == 1 ? 1 : 0;
-    if (!timed.empty() && !std::holds_alternative<node::LargeReply>(reply)) {
+    if (!timed.empty() && node::is_final(reply)) {
       const uint64_t us = (uv_hrtime() - timed.mapped().since_ns) / 1000;
       if (timed.mapped().latency != nullptr) timed.mapped().latency->add(us, weight);
       stats_.latencies.at(timed.mapped().command).add(us, weight);

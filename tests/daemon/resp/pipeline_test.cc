@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "daemon/node/base/node_config.h"
-#include "daemon/resp/key_order.h"
 #include "daemon/resp/rendering.h"
 #include "tests/daemon/resp/fixture.h"
 
@@ -322,28 +321,6 @@ TEST_CASE(
     RC_ASSERT(said == expected);
   });
   CHECK(holds);
-}
-
-TEST_CASE("key order: the one before is known until the last of a key has left") {
-  KeyOrder order;
-  CHECK(order.enter(1, 10) == std::nullopt);
-  CHECK(order.enter(1, 11) == 10u);
-  order.leave(1, 10);
-  CHECK(order.enter(1, 12) == 11u);
-  order.leave(1, 11);
-  order.leave(1, 12);
-  CHECK(order.enter(1, 13) == std::nullopt);
-}
-
-TEST_CASE("key order: keys that fall into one place do not disturb each other") {
-  KeyOrder order;
-  // All of these probe from the same slot; every second one leaves again.
-  for (uint32_t i = 0; i < 100; ++i) CHECK(order.enter(uint64_t{i} << 32, i) == std::nullopt);
-  for (uint32_t i = 0; i < 100; i += 2) order.leave(uint64_t{i} << 32, i);
-  for (uint32_t i = 0; i < 100; ++i) {
-    const auto before = order.enter(uint64_t{i} << 32, 1000 + i);
-    CHECK(before.has_value() == (i % 2 == 1));
-  }
 }
 
 }  // namespace torc::resp::pipeline_test

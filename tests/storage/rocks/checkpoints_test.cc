@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <fstream>
 #include <optional>
+#include <random>
 #include <string>
 #include <vector>
 
@@ -55,6 +56,32 @@ TEST_CASE("checkpoints: a backup has the store as it was, and survives what the 
   CHECK(CheckpointReader::about(path).value() == "about it");
   const std::vector<Mutation> change{{"a", "3"}};
   CHECK_FALSE((*backup)->write(change, true).ok());
+}
+
+TEST_CASE("checkpoints: a draft becomes a backup only if its last block can be read, too") {
+  for (const bool is_damaged : {false, true}) {
+    const TempDir temp;
+    const auto engine = RocksEngine::open(temp.data()).value();
+    std::mt19937 random(1);
+    for (int i = 0; i < 400; ++i) {
+      std::string value(10'000, 0);
+      for (char& byte : value) byte = static_cast<char>(random());
+      REQUIRE(engine->write(std::vector<Mutation>{{std::to_string(i), value}}, false).ok());
+    }
+    auto step = engine->backup({BackupStep::kDraft, "a"});
+    const fs::path draft = fs::path(step.value().path) / ".unfinished";
+    for (const auto& file : fs::directory_iterator(draft)) {
+      if (!is_damaged || file.path().extension() != ".sst") continue;
+      std::fstream table(file.path(), std::ios::in | std::ios::out | std::ios::binary);
+      table.seekp(static_cast<std::streamoff>(file.file_size() / 10 * 9)) << "damage";
+    }
+    int pieces = 0;
+    for (; step && step->is_draft; ++pieces) step = engine->backup({BackupStep::kCheck, "a"});
+    CHECK(pieces > 3);
+    CHECK(step.has_value() == !is_damaged);
+    CHECK(names(engine->backup({})).size() == (is_damaged ? 0 : 1));
+    CHECK_FALSE(fs::exists(draft));
+  }
 }
 
 TEST_CASE("checkpoints: a store that has lost its files OPTIONS is backed up") {

@@ -37,5 +37,36 @@ TEST_CASE("backup desk: a write follows a backup, so that the new log has what a
   CHECK(bench.env.answers.size() == 1);
 }
 
+TEST_CASE("backup desk: a part has the writes from before the hold, and no others") {
+  using storage::BackupStep;
+  for (const bool lapses : {false, true}) {
+    Bench bench;
+    bench.context.cluster.view = founded();
+    Runtime& runtime = bench.context.runtime;
+    RingJson ring(runtime, bench.context.cluster);
+    BackupDesk desk(runtime, bench.context.cluster, bench.context.time, bench.context.disk, ring);
+    Part replica;
+    desk.on_request(1, {.id = 7, .hold_ms = 500});
+    runtime.submit(replica, 1, storage::MergeRecords{});
+    desk.on_request(2, {.step = {.kind = BackupStep::kCreate, .name = "now"}, .id = 7});
+    REQUIRE(bench.env.submitted.size() == 1);  // the write behind all earlier ones
+    bench.complete(bench.written());
+    const storage::StorageRequest draft = bench.take_request();
+    CHECK(std::get<BackupStep>(draft.op).kind == BackupStep::kDraft);
+    CHECK(bench.env.submitted.empty());
+
+    if (lapses) bench.advance(std::chrono::milliseconds(500));
+    bench.complete({draft.tag, {}, storage::BackupList{.is_draft = true}});
+    CHECK(std::holds_alternative<storage::MergeRecords>(bench.take_request().op));
+    bench.complete(bench.written());
+    const storage::StorageRequest last = bench.take_request();
+    CHECK(std::get<BackupStep>(last.op).kind ==
+          (lapses ? BackupStep::kDiscard : BackupStep::kCheck));
+    CHECK_FALSE(bench.env.answers.contains(2));
+    bench.complete({last.tag, {}, storage::BackupList{}});
+    CHECK(std::holds_alternative<ErrorReply>(bench.env.answers.at(2)) == lapses);
+  }
+}
+
 }  // namespace
 }  // namespace torc::node::backup_desk_test

@@ -1,0 +1,109 @@
+// Transactions that are large, or many.
+#include <doctest/doctest.h>
+
+#include <set>
+#include <string>
+
+#include "tests/scenarios/story.h"
+#include "tests/sim/calls.h"
+
+namespace torc::sim::large_transaction_test {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+struct LargeStory : Story {
+  LargeStory() : Story(ClusterOptions{.nodes = 3}) { form(); }
+
+  int64_t keys_at(size_t i) {
+    return std::get<node::IntegerReply>(*call(i, node::SizeRequest{})).value;
+  }
+};
+
+node::Request set_all(const Words& keys, const std::string& value) {
+  Words words{"MSET"};
+  for (const std::string& key : keys) words.insert(words.end(), {key, value});
+  return request_on(keys, {call_step(words)});
+}
+
+bool is_served(const node::Reply* reply) {
+  return reply != nullptr && std::holds_alternative<node::AtomicReply>(*reply);
+}
+
+TEST_CASE(
+    "large transactions: values beyond the decision are whole wherever the coordinator dies") {
+  const std::string large(3 << 20, 'n');
+  size_t happened = 0;
+  size_t tried = 0;
+  for (uint64_t merges = 0; happened < 3; merges += 2, ++tried) {
+    LargeStory story;
+    REQUIRE(story.set(1, "a", "old") == "OK");
+    bool is_answered = false;
+    const uint64_t before = story.node(1).metrics().replica_merges;
+    story.submit(0, set_all({"a", "b"}, large), [&](const node::Reply*) { is_answered = true; });
+    while (!is_answered && story.node(1).metrics().replica_merges < before + merges)
+      story.run_for(std::chrono::microseconds(200));
+    story.crash(0);
+    story.run_for(seconds(tried % 2 == 0 ? 1 : 40));  // a reader finishes it, or the sweeper
+    const bool has_happened = story.read(1, "a") == large;
+    CHECK((story.read(2, "b") == large) == has_happened);
+    happened += has_happened ? 1 : 0;
+  }
+  CHECK(tried > happened);
+}
+
+TEST_CASE("large transactions: those that wait for the same keys share their writes") {
+  LargeStory story;
+  const uint64_t before = story.node(1).metrics().replica_merges;
+  std::set<std::string> sums;
+  for (int i = 0; i < 50; ++i) {
+    story.submit(0, request_on({"a", "b"}, {call_step({"INCR", "a"}), call_step({"DECR", "b"})}),
+                 [&](const node::Reply* reply) {
+                   REQUIRE(is_served(reply));
+                   sums.insert(std::get<node::AtomicReply>(*reply).outcome.steps(0).value());
+                 });
+  }
+  story.run_for(seconds(1));
+  CHECK(sums.size() == 50);
+  CHECK(story.read(2, "b") == "-50");
+  CHECK(story.node(1).metrics().replica_merges - before < 20);
+}
+
+TEST_CASE("large transactions: one that fails takes none of those with it that wait beside it") {
+  LargeStory story;
+  story.call(0, node::CausalPutRequest{"causal", {"v"}, ""});
+  std::optional<bool> first;
+  std::optional<bool> second;
+  story.submit(0, set_all({"a", "causal"}, "1"), [&](auto* reply) { first = is_served(reply); });
+  story.submit(0, set_all({"a", "b"}, "2"), [&](auto* reply) { second = is_served(reply); });
+  story.run_for(seconds(1));
+  CHECK(first == false);
+  CHECK(second == true);
+  CHECK(story.read(1, "a") == "2");
+}
+
+TEST_CASE("large transactions: none starves beside SETs and small ones on its keys") {
+  LargeStory story;
+  Words keys;
+  for (int i = 0; i < 3000; ++i) keys.push_back("k" + std::to_string(i));
+  std::optional<bool> is_done;
+  story.submit(0, set_all(keys, "large"), [&](auto* reply) { is_done = is_served(reply); });
+  size_t sent = 0;
+  size_t served = 0;
+  const auto count = [&](const node::Reply* reply) {
+    served += reply != nullptr && !std::holds_alternative<node::ErrorReply>(*reply) ? 1 : 0;
+  };
+  for (; !is_done; sent += 2) {
+    story.submit(1, put_request(keys[sent % 7 * 400], "set"), count);
+    story.submit(2, set_all({keys[sent % 5], keys.back()}, "small"), count);
+    story.run_for(milliseconds(2));
+  }
+  story.run_for(seconds(3));
+  CHECK(is_done == true);
+  CHECK(served == sent);
+  CHECK(story.keys_at(1) == 3000);
+}
+
+}  // namespace
+}  // namespace torc::sim::large_transaction_test

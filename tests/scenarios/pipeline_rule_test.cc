@@ -1,0 +1,104 @@
+// For each rule of pipelines (daemon/node/coordinator/README.md) a story, as in write_rule_test.cc.
+#include <doctest/doctest.h>
+
+#include <string>
+#include <vector>
+
+#include "tests/scenarios/write_story.h"
+
+namespace torc::sim::pipeline_rule_test {
+namespace {
+
+using node::Rule;
+using node::RuleSet;
+using std::chrono::milliseconds;
+
+constexpr size_t kX = WriteStory::kX, kY = WriteStory::kY;
+// So long that its messages travel apart from those of short keys.
+const std::string kJob(node::kTinyBytesMax + 1, 'j');
+
+template <typename Tell>
+void check_needed(Rule rule, const std::string& with, const std::string& without, Tell tell) {
+  for (const bool has_rule : {true, false}) {
+    CAPTURE(has_rule);
+    WriteStory story(has_rule ? RuleSet() : RuleSet::all_but(rule));
+    std::string heard;
+    for (const std::string& answer : std::vector<std::string>(tell(story)))
+      heard += (heard.empty() ? "" : ", ") + answer.substr(0, answer.find(" "));
+    CHECK(heard == (has_rule ? with : without));
+  }
+}
+
+TEST_CASE("pipeline rules: a key that is stored before all are held would show too early") {
+  check_needed(
+      Rule::kHoldAll, "(nothing), (nothing), OK", "1, (nothing), OK", [](WriteStory& story) {
+        story.hold_key(kX, kJob, true);
+        const auto sent = story.begin_all(kX, {put_request(kJob, "1"), put_request("ready", "1")});
+        story.run_for(milliseconds(50));
+        return std::vector{story.read(kY, "ready"), story.read(kY, kJob),
+                           story.finish(kX, sent[0])};
+      });
+}
+
+TEST_CASE("pipeline rules: a store that is late would follow a read that has missed it") {
+  Rule rule = Rule::kReadsWait;
+  SUBCASE("since the read has not waited") {}
+  SUBCASE("since it runs again") {
+    rule = Rule::kRetryUnderHold;
+  }
+  check_needed(rule, "1, (nothing), TIMEOUT", "1, (nothing), OK", [](WriteStory& story) {
+    story.hold_key(kX, kJob, false);
+    const auto sent = story.begin_all(kX, {put_request(kJob, "1"), put_request("ready", "1")});
+    story.run_for(milliseconds(50));
+    return std::vector{story.read(kY, "ready"), story.read(kY, kJob), story.finish(kX, sent[0])};
+  });
+}
+
+TEST_CASE("pipeline rules: a read waits for a store that is on its way") {
+  WriteStory story;
+  story.hold_key(kX, kJob, false);
+  const auto sent = story.begin_all(kX, {put_request(kJob, "1"), put_request("ready", "1")});
+  story.run_for(milliseconds(50));
+  CHECK(story.read(kY, "ready") == "1");
+  const auto job = story.begin(kY, get_request(kJob));
+  story.run_for(milliseconds(100));
+  CHECK(story.finish(kX, sent[0]) == "OK");
+  CHECK(story.await(job) == "1");
+}
+
+TEST_CASE("pipeline rules: SET NX would fail for a key that was gone before the SET ahead of it") {
+  check_needed(Rule::kCheckUnchanged, "OK, (nothing), OK, TIMEOUT", "OK, (nothing), OK, not",
+               [](WriteStory& story) {
+                 story.prepare("lock", "taken");
+                 story.hold_key(kX, kJob, true);
+                 const auto sent =
+                     story.begin_all(kX, {put_request(kJob, "1"), setnx_request("lock", "mine")});
+                 story.run_for(std::chrono::microseconds(1));
+                 story.node(kX).pause();
+                 story.run_for(milliseconds(50));
+                 std::vector heard{story.run(kY, put_request("lock", "free")),
+                                   story.read(kY, kJob)};
+                 story.let_pass(kX);
+                 story.run_for(milliseconds(50));
+                 story.node(kX).resume();
+                 heard.push_back(story.await(sent[0]));
+                 heard.push_back(story.await(sent[1]));
+                 return heard;
+               });
+}
+
+TEST_CASE("pipeline rules: a later read would show an earlier state") {
+  check_needed(Rule::kSteadyReads, "new, (returned)", "new, old", [](WriteStory& story) {
+    for (const std::string& key : {kJob, std::string("other")}) story.prepare(key, "old");
+    story.read(kX, "other");  // it has heard how many writes the owners have had
+    story.hold_key(kX, kJob, true);
+    const auto sent = story.begin_all(kX, {get_request(kJob), get_request("other")});
+    story.run_for(milliseconds(20));
+    story.prepare("other", "new");
+    story.prepare(kJob, "new");
+    return std::vector{story.finish(kX, sent[0]), story.await(sent[1])};
+  });
+}
+
+}  // namespace
+}  // namespace torc::sim::pipeline_rule_test
