@@ -14,8 +14,7 @@ using node::RuleSet;
 using std::chrono::milliseconds;
 
 constexpr size_t kX = WriteStory::kX, kY = WriteStory::kY;
-// So long that its messages travel apart from those of short keys.
-const std::string kJob(node::kTinyBytesMax + 1, 'j');
+const std::string kJob = "job";
 
 template <typename Tell>
 void check_needed(Rule rule, const std::string& with, const std::string& without, Tell tell) {
@@ -73,7 +72,7 @@ TEST_CASE("pipeline rules: SET NX would fail for a key that was gone before the 
                  story.hold_key(kX, kJob, true);
                  const auto sent =
                      story.begin_all(kX, {put_request(kJob, "1"), setnx_request("lock", "mine")});
-                 story.run_for(std::chrono::microseconds(1));
+                 story.run_for(milliseconds(20));
                  story.node(kX).pause();
                  story.run_for(milliseconds(50));
                  std::vector heard{story.run(kY, put_request("lock", "free")),
@@ -85,6 +84,22 @@ TEST_CASE("pipeline rules: SET NX would fail for a key that was gone before the 
                  heard.push_back(story.await(sent[1]));
                  return heard;
                });
+}
+
+TEST_CASE("pipeline rules: slow syncs beside a rival cost no TIMEOUT") {
+  WriteStory story;
+  for (const size_t owner : {WriteStory::kA, WriteStory::kB, WriteStory::kC}) {
+    DiskConfig& disk = story.node(owner).disk().config();
+    disk.sync_min = disk.sync_max = milliseconds(600);
+  }
+  for (int round = 0; round < 20; ++round) {
+    const auto sent = story.begin_all(kX, {put_request(kJob, "1"), put_request("ready", "1")});
+    story.run_for(std::chrono::microseconds(100) * round);
+    const auto rival = story.begin(kY, put_request(kJob, "2"));
+    CHECK(story.await(sent[0]) == "OK");
+    CHECK(story.await(rival) == "OK");
+    story.run_for(std::chrono::seconds(2));
+  }
 }
 
 TEST_CASE("pipeline rules: a later read would show an earlier state") {

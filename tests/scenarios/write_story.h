@@ -124,15 +124,34 @@ class WriteStory : public Story {
     std::vector<std::pair<size_t, pb::Envelope>> kept{};
   };
 
+  // Only those of the key, or only the others.
+  static pb::Envelope with_entries(const pb::Envelope& message, std::string_view key, bool is_of) {
+    pb::Envelope part = message;
+    std::string& entries = *part.mutable_batch()->mutable_entries();
+    entries.clear();
+    for (const Entry& entry : entries_of(message)) {
+      if ((entry.key == key) != is_of) continue;
+      storage::append_fixed(entries, entry.head);
+      entries.append(entry.key).append(entry.record);
+    }
+    return part;
+  }
+
   bool keeps(size_t owner, const pb::Envelope& message) {
     const auto is_store = [](const Entry& entry) { return carries_record(entry.head.verb); };
     if (!message.has_batch()) return false;
     for (auto& [from, hold] : holds_) {
       if (message.sender() == node(from).peer().to_bytes() &&
           std::ranges::count(hold.owners, owner) != 0 &&
-          (hold.key.empty() || entries_of(message).front().key == hold.key) &&
           (hold.holds_all || std::ranges::any_of(entries_of(message), is_store))) {
-        hold.kept.emplace_back(owner, message);
+        pb::Envelope kept = message;
+        if (!hold.key.empty()) {
+          pb::Envelope rest = with_entries(message, hold.key, false);
+          if (rest.batch().entries() == message.batch().entries()) return false;
+          queue().after({}, [this, owner, rest] { node(owner).hand_over(rest); });
+          kept = with_entries(message, hold.key, true);
+        }
+        hold.kept.emplace_back(owner, std::move(kept));
         return true;
       }
     }

@@ -237,8 +237,10 @@ void Attempt::on_wake() {
   retry_delay_ = std::min(2 * retry_delay_, kResendAfter);
   if (renewed_at_ != Instant()) hold_locks();
   if (stage_ == Stage::kRunning) return;
-  if (round_.refused != 0 && moving == 0 && !is_enough(round_.answered))
-    return is_store_hopeful() ? wake_after(kRetrySoon) : retry();
+  if (round_.refused != 0 && moving == 0 && !is_enough(round_.answered)) {
+    if (!is_store_hopeful()) return retry();
+    wake_after(kRetrySoon);
+  }
 
   const bool is_asking = stage_ == Stage::kAsking;
   const bool was_late = std::exchange(is_late_, true);

@@ -44,6 +44,7 @@ bool Attempt::look_up_sent(const storage::RecordView& base) {
       sent_, [&](const Sent& sent) { return sent.ballot == own || sent.ballot == log.base; });
   // Whoever has passed the hold may have seen later commands of the pipeline without these.
   if (found == sent_.end() && hold_ != 0 && base.version.hlc >= hold_ &&
+      base.version != storage::Version{hold_, context_.cluster.self} &&
       runtime_.keeps(Rule::kRetryUnderHold)) {
     fail_in_order();
     return false;
@@ -179,10 +180,13 @@ void Attempt::advance_storing() {
 
 // The store has ended the locks, so to wait for a slow sync holds up nobody.
 bool Attempt::is_store_hopeful() const {
-  if (stage_ != Stage::kStoring || now() - sent_at_ >= kResendAfter) return false;
+  if (stage_ != Stage::kStoring) return false;
+  // Its retry may well end in a timeout.
+  if (hold_ != 0) return now() - began_ < 3 * kLeaseMax && quorum_.is_met_by(round_.possible());
+  if (now() - sent_at_ >= kResendAfter) return false;
   ReplicaSet hopeful = round_.answered;
   for_each_of(round_.awaited(), [&](uint32_t owner) {
-    if (hold_ != 0 || now() - round_.link(owner).heard_at < kRetrySoon) hopeful |= 1u << owner;
+    if (now() - round_.link(owner).heard_at < kRetrySoon) hopeful |= 1u << owner;
   });
   return quorum_.is_met_by(hopeful);
 }

@@ -38,8 +38,7 @@ void LockResolver::wait(const std::string& lock, uint64_t number) {
 
 bool LockResolver::may_abort(const Waiter& waiter, const Holder& holder) const {
   if (waiter.locked.outcome.reply) return false;
-  const Duration patience =
-      kPatience + kPatience * holder.lock.keys() / TransactionRequest::kKeysMax;
+  const Duration patience = kPatience + std::chrono::milliseconds(holder.lock.more_ms());
   if (runtime_.now.at - holder.since >= patience) return true;
   // Only the younger waits for the older, so no two wait for each other.
   const auto* const atomic = waiter.locked.command.as<AtomicRequest>();

@@ -17,7 +17,7 @@ namespace torc::node {
 class LockResolver {
  public:
   // A transaction that has held a writer up for so long is taken to have lost its coordinator.
-  // The largest have twice as long.
+  // A large one has longer.
   static constexpr Duration kPatience = std::chrono::seconds(2);
 
   LockResolver(Runtime& runtime, Coordinator& coordinator)

@@ -48,10 +48,10 @@ void SlotSweeper::look_at(uint32_t slot) {
     const auto decision = decision_in(reply);
     if (pb::Lock lock; decision && lock.ParseFromString(decision->lock()) && lock.node() != 0) {
       // The largest transactions take some looks longer.
-      constexpr uint32_t kKeysPerLook = 25'000;
+      constexpr uint32_t kMsPerLook = 500;
       Seen& seen = seen_[slot];
       seen = {decision->lock(), seen.lock == decision->lock() ? seen.looks + 1 : 0};
-      if (seen.looks > lock.keys() / kKeysPerLook) return finish(slot, decision->lock());
+      if (seen.looks > lock.more_ms() / kMsPerLook) return finish(slot, decision->lock());
     }
     busy_.erase(slot);
   });

@@ -36,13 +36,18 @@ void Snapshot::read(size_t index, size_t bytes_max) {
 
 void Snapshot::on_read(size_t index, Reply& reply) {
   std::optional<ErrorReply> error;
+  const auto count = [this](size_t bytes) {
+    auto refusal = bytes_.add(bytes);
+    lacks_room_ |= refusal && refusal->code == ErrorReply::kUnavailable;
+    return refusal;
+  };
   if (const auto* const large = std::get_if<LargeReply>(&reply)) {
-    error = bytes_.add(large->bytes);
+    error = count(large->bytes);
     if (!error && !error_) return read(index, large->bytes);
   } else if (auto* const got = std::get_if<GetReply>(&reply)) {
     const bool is_same = std::exchange(versions_[index], got->version) == got->version;
     has_changed_ |= !got->is_steady && (looks_ == 1 || !is_same);
-    if (got->record.size() <= kSmallBytesMax) error = bytes_.add(got->record.size());
+    if (got->record.size() <= kSmallBytesMax) error = count(got->record.size());
     keys_[index].name = request_->keys[index].name;
     if (got->found) {
       keys_[index].state = {std::move(got->record.erase(0, got->value_offset)),
@@ -57,12 +62,9 @@ void Snapshot::on_read(size_t index, Reply& reply) {
 
 void Snapshot::on_looked() {
   constexpr uint32_t kLooksMax = 3;
-  if (error_) {
-    // The way with locks waits for room.
-    const bool lacks_room = services_.bytes > TransactionServices::kBytesMax &&
-                            error_->code == ErrorReply::kUnavailable;
-    return std::exchange(on_end_, {})(lacks_room ? std::nullopt : std::optional<Reply>(*error_));
-  }
+  // The way with locks waits for room.
+  if (lacks_room_) return std::exchange(on_end_, {})(std::nullopt);
+  if (error_) return std::exchange(on_end_, {})(*error_);
   if (has_changed_) return looks_ < kLooksMax ? look() : std::exchange(on_end_, {})(std::nullopt);
   run_steps(services_, {{request_}, std::move(keys_)}, deadline_,
             [this](std::expected<StepsRun, ErrorReply> run) {

@@ -39,6 +39,7 @@ class Snapshot {
   std::vector<Key> keys_;
   ReadBytes bytes_;
   bool has_changed_ = false;
+  bool lacks_room_ = false;
   std::optional<ErrorReply> error_;
 };
 

@@ -13,7 +13,7 @@ namespace {
 bool run_requests(StepsRun& run, const Keyspace& blank) {
   std::vector<Key*> places;
   std::vector<Key> own;
-  for (uint64_t work = 0; run.replies.size() < run.requests.size();) {
+  for (uint64_t work = 0; run.replies.size() < run.requests.size() && work < kWorkMax;) {
     const TransactionRequest& request = *run.requests[run.replies.size()];
     size_t elements = 0;
     places.clear();

@@ -48,7 +48,7 @@ using RequestPointer = std::shared_ptr<const TransactionRequest>;
 struct StepsRun {
   std::vector<RequestPointer> requests;  // one after the other, each on its own keys only
   std::vector<Key> keys;                 // by name, which is a view into a request
-  std::vector<Reply> replies{};          // of those that have run
+  std::vector<Reply> replies{};          // of the first; the work of one script is enough
   bool has_read_time = false;
   bool has_begun_lifetime = false;
 };

@@ -12,7 +12,7 @@ namespace {
 constexpr uint32_t kErrorsMax = 3;
 // A commit that begins at the last moment would leave the outcome unknown.
 constexpr Duration kAttemptMin = std::chrono::milliseconds(200);
-// So long several clients wait for the keys of all.
+// So long clients wait for keys that are not their own.
 constexpr Duration kSharedLockingMax = std::chrono::seconds(1);
 // Beyond this the new values do not stand in the decision.
 constexpr size_t kDecidedBytesMax = 4 << 20;
@@ -36,8 +36,6 @@ Transaction::Transaction(TransactionServices& services, std::vector<Client> clie
       runtime_(services.runtime),
       clients_(std::move(clients)),
       deadline_(std::ranges::min(clients_, {}, &Client::deadline).deadline),
-      locking_until_(clients_.size() > 1 ? std::min(deadline_, runtime_.now.at + kSharedLockingMax)
-                                         : deadline_),
       name_(std::move(name)),
       bytes_(services) {
   for (const Client& client : clients_) {
@@ -51,10 +49,14 @@ Transaction::Transaction(TransactionServices& services, std::vector<Client> clie
     });
     parts_.erase(std::ranges::unique(parts_, {}, name_of).begin(), parts_.end());
   }
-  name_.set_keys(static_cast<uint32_t>(parts_.size()));
+  are_alike_ = std::ranges::all_of(clients_, [this](const Client& client) {
+    return client.request->keys.size() == parts_.size();
+  });
+  locking_until_ =
+      are_alike_ ? deadline_ : std::min(deadline_, runtime_.now.at + kSharedLockingMax);
 }
 
-void Transaction::start(std::function<void(bool)> on_end) {
+void Transaction::start(std::function<void(size_t)> on_end) {
   on_end_ = std::move(on_end);
   open();
 }
@@ -80,7 +82,7 @@ void Transaction::open() {
 void Transaction::decide(pb::Decide::Verb verb, void (Transaction::*then)()) {
   AtomicRequest request = decide_request(slot_.number, lock_, verb);
   *decide_of(request).mutable_decision() = decision_;
-  const bool is_first = then == &Transaction::lock_all;
+  const bool is_first = verb == pb::Decide::OPEN;
   if (is_first) decide_of(request).set_spent(slot_.spent);
   const Instant until = verb == pb::Decide::COMMIT ? deadline_ : locking_until_;
   runtime_.inner.ask(std::move(request), until, [this, verb, then, is_first](Reply& reply) {
@@ -177,7 +179,7 @@ void Transaction::on_run(StepsRun& run) {
     if (parts_[i].written && parts_[i].written->has_value())
       decision_.mutable_keys(static_cast<int>(i))->set_staged_at(staged_key(name_.nonce(), i));
   }
-  decide(pb::Decide::OPEN, &Transaction::stage);
+  decide(pb::Decide::AMEND, &Transaction::stage);
 }
 
 void Transaction::stage() {
@@ -215,7 +217,7 @@ void Transaction::unlock_all() {
   is_clean_ = true;
   // After a failure this takes its own time, which a client that has waited long does not have.
   const Deadlines::Handle timer =
-      failure_ && clients_.size() == 1
+      failure_ && is_failure_of_all()
           ? runtime_.inner.at(may_retry_ ? deadline_ : runtime_.now.at, [this] { answer(); })
           : 0;
   const auto on_unlocked = [this](Reply& reply) {
@@ -232,9 +234,9 @@ void Transaction::unlock_all() {
     window_.done();
   };
   // Several clients are yet to try alone, and a lock that stays is resolved by whoever meets it.
-  const Instant until = !failure_             ? deadline_
-                        : clients_.size() > 1 ? runtime_.now.at + kSharedLockingMax
-                                              : Instant();
+  const Instant until = !failure_     ? deadline_
+                        : !are_alike_ ? runtime_.now.at + kSharedLockingMax
+                                      : Instant();
   const auto begin = [this, on_unlocked, until](size_t index) {
     Part& part = parts_[index];
     if (part.held == Held::kNo) return false;
@@ -271,12 +273,13 @@ void Transaction::end_attempt() {
   services_.slots.give_back(std::move(slot_), is_clean_);
   bytes_.clear();
   const Instant again = runtime_.now.at + std::chrono::microseconds(runtime_.env.random() % 2000);
-  if (may_retry_ && !is_answered_ && errors_ < kErrorsMax && again + kAttemptMin < locking_until_) {
+  if (may_retry_ && answered_ == 0 && errors_ < kErrorsMax &&
+      again + kAttemptMin < locking_until_) {
     runtime_.inner.at(again, [this] { open(); });
     return;
   }
-  if (may_have_happened_ || clients_.size() == 1) answer();
-  std::exchange(on_end_, {})(is_answered_);
+  if (may_have_happened_ || is_failure_of_all()) answer();
+  std::exchange(on_end_, {})(answered_);
 }
 
 void Transaction::fail(Reply reply) {
@@ -291,9 +294,15 @@ void Transaction::fail_for_now(ErrorReply error) {
   failure_ = as_refusal(std::move(error));
 }
 
+bool Transaction::is_failure_of_all() const {
+  const auto* const error = std::get_if<ErrorReply>(&*failure_);
+  return clients_.size() == 1 || (are_alike_ && error->code == ErrorReply::kUnavailable);
+}
+
 void Transaction::answer() {
-  if (std::exchange(is_answered_, true)) return;
-  for (size_t i = 0; i < clients_.size(); ++i)
+  if (answered_ > 0) return;
+  answered_ = may_have_happened_ ? replies_.size() : clients_.size();
+  for (size_t i = 0; i < answered_; ++i)
     runtime_.answer(clients_[i].id, failure_ ? *failure_ : std::move(replies_[i]), deadline_);
 }
 

@@ -21,13 +21,14 @@ class Transaction {
     Instant deadline;
   };
 
-  // `name` has the node and the age. REQUIRES: all have one level, and one that watches keys
+  // `name` lacks the nonce and the slot. REQUIRES: all have one level, and one that watches keys
   // is alone.
   Transaction(TransactionServices& services, std::vector<Client> clients, pb::Lock name);
 
-  // `on_end` is called last, when the keys are let go. Several clients get no error, since it may
-  // be of only one: then nothing has happened, and each is to try alone.
-  void start(std::function<void(bool is_answered)> on_end);
+  // `on_end` is called last, when the keys are let go. So many of the first clients are answered.
+  // For the others nothing has happened: there was too much work, or an error that may not be
+  // theirs.
+  void start(std::function<void(size_t answered)> on_end);
 
  private:
   enum class Held : uint8_t { kNo, kPerhaps, kYes };
@@ -57,18 +58,20 @@ class Transaction {
   void fail(Reply reply);
   // The same, but another attempt may follow.
   void fail_for_now(ErrorReply error);
+  bool is_failure_of_all() const;
   void answer();
 
   TransactionServices& services_;
   Runtime& runtime_;
   const std::vector<Client> clients_;
   const Instant deadline_;
-  const Instant locking_until_;
+  Instant locking_until_{};
+  bool are_alike_ = false;   // all clients have the same keys
   std::vector<Part> parts_;  // by name
-  std::function<void(bool)> on_end_;
+  std::function<void(size_t)> on_end_;
   pb::Lock name_;  // of the attempt
   uint32_t errors_ = 0;
-  bool is_answered_ = false;
+  size_t answered_ = 0;
 
   // Of the attempt.
   std::string lock_;  // name_, encoded

@@ -17,6 +17,19 @@ size_t keys_at_once(const TransactionRequest& request) {
   return std::min(request.keys.size(), Window::kSize);
 }
 
+size_t bytes_of(const TransactionRequest& request) {
+  size_t bytes = 0;
+  for (const pb::AtomicStep& step : request.command.steps()) bytes += step.value().size();
+  return bytes;
+}
+
+// Those that wait for its locks must still have time left when they abort it.
+uint32_t more_ms_for(const TransactionRequest& request) {
+  constexpr size_t kMsMax = 2500;
+  return static_cast<uint32_t>(
+      std::min(request.keys.size() / 50 + (bytes_of(request) >> 14), kMsMax));
+}
+
 }  // namespace
 
 void TransactionDesk::on_request(RequestId id, TransactionRequest request, Instant deadline) {
@@ -24,8 +37,7 @@ void TransactionDesk::on_request(RequestId id, TransactionRequest request, Insta
     auto refusal = refusal_of_level(runtime_, cluster_, key.name, request.level);
     if (refusal) return runtime_.answer(id, *std::move(refusal));
   }
-  size_t bytes = 0;
-  for (const pb::AtomicStep& step : request.command.steps()) bytes += step.value().size();
+  const size_t bytes = bytes_of(request);
   if (deadline == Instant()) deadline = runtime_.now.at + request_timeout(*cluster_.view);
   constexpr Duration kTimePerWindow = std::chrono::milliseconds(200);
   deadline += request.keys.size() / Window::kSize * kTimePerWindow + 4 * carrying_time(bytes);
@@ -38,7 +50,7 @@ void TransactionDesk::on_request(RequestId id, TransactionRequest request, Insta
   const uint64_t number = ++last_number_;
   entries_[number] = {{id, std::make_shared<TransactionRequest>(std::move(request)), deadline},
                       needs_locks ? runtime_.tick() : 0,
-                      may_share};
+                      may_share ? Sharing::kAny : Sharing::kNone};
   if (needs_locks) return enter_lines(number);
   ready_.empty() && running_keys_ < kRunningKeysMax ? start_snapshot(number) : wait(number);
 }
@@ -98,7 +110,7 @@ void TransactionDesk::start_snapshot(uint64_t number) {
       runtime_.answer(done.client.id, *std::move(reply), done.client.deadline);
       return start_soon();
     }
-    entries_[++last_number_] = {done.client, runtime_.tick(), done.may_share};
+    entries_[++last_number_] = {done.client, runtime_.tick(), done.sharing};
     enter_lines(last_number_);
   });
 }
@@ -106,13 +118,15 @@ void TransactionDesk::start_snapshot(uint64_t number) {
 TransactionDesk::Numbers TransactionDesk::gather(uint64_t first) const {
   Numbers numbers{first};
   auto at = entries_.find(first);
-  if (!at->second.may_share) return numbers;
+  const Sharing sharing = at->second.sharing;
+  if (sharing == Sharing::kNone) return numbers;
   size_t keys = at->second.client.request->keys.size();
   // A slow script is to hold up only its own keys.
-  const bool takes_others = !has_script(at->second.client.request->command);
+  bool with_script = has_script(at->second.client.request->command);
+  bool with_strangers = false;
   for (size_t looks = 0; ++at != entries_.end() && looks < kSharedMax; ++looks) {
     const auto& [number, entry] = *at;
-    if (!entry.may_share || !entry.is_in_lines || entry.is_running) continue;
+    if (entry.sharing == Sharing::kNone || !entry.is_in_lines || entry.is_running) continue;
     const TransactionRequest& request = *entry.client.request;
     size_t new_keys = 0;
     const bool waits_for_these = std::ranges::all_of(request.keys, [&](const auto& key) {
@@ -121,11 +135,15 @@ TransactionDesk::Numbers TransactionDesk::gather(uint64_t first) const {
       new_keys += own == line.begin() ? 1 : 0;
       return own == line.begin() || std::ranges::binary_search(numbers, *std::prev(own));
     });
-    const bool is_apart = new_keys == request.keys.size();
-    if (!waits_for_these || keys + new_keys > kSharedKeysMax ||
-        (is_apart && (!takes_others || has_script(request.command)))) {
+    const bool is_alike = new_keys == 0 && request.keys.size() == keys;
+    const bool is_stranger = with_strangers || new_keys == request.keys.size();
+    const bool is_script = with_script || has_script(request.command);
+    if (!waits_for_these || keys + new_keys > kSharedKeysMax || (is_stranger && is_script) ||
+        (!is_alike && std::min(sharing, entry.sharing) == Sharing::kSameKeys)) {
       continue;
     }
+    with_strangers = is_stranger;
+    with_script = is_script;
     keys += new_keys;
     numbers.push_back(number);
   }
@@ -146,16 +164,18 @@ void TransactionDesk::start_transaction(uint64_t first) {
   pb::Lock name;
   name.set_node(cluster_.self.value);
   name.set_age(entry.age);
+  name.set_more_ms(more_ms_for(*entry.client.request));
   const size_t keys = numbers.size() > 1 ? kSharedKeysMax : keys_at_once(*entry.client.request);
   ++running_;
   running_keys_ += keys;
   entry.transaction = std::make_unique<Transaction>(services_, std::move(clients), std::move(name));
-  entry.transaction->start([this, numbers, keys](bool is_answered) {
+  entry.transaction->start([this, numbers, keys](size_t answered) {
     --running_;
     running_keys_ -= keys;
-    for (const uint64_t number : numbers) {
-      entries_.at(number).may_share = false;
-      is_answered ? remove(number) : wait(number);
+    for (size_t i = 0; i < numbers.size(); ++i) {
+      Sharing& sharing = entries_.at(numbers[i]).sharing;
+      if (answered == 0) sharing = sharing == Sharing::kAny ? Sharing::kSameKeys : Sharing::kNone;
+      i < answered ? remove(numbers[i]) : wait(numbers[i]);
     }
   });
 }

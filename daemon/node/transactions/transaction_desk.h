@@ -33,10 +33,12 @@ class TransactionDesk {
 
  private:
   using Numbers = std::vector<uint64_t>;
+  // With which others it may run. Each failure takes it one step down.
+  enum class Sharing : uint8_t { kNone, kSameKeys, kAny };
   struct Entry {
     Transaction::Client client;
     uint64_t age = 0;
-    bool may_share = false;
+    Sharing sharing = Sharing::kNone;
     bool is_in_lines = false;  // else it needs no locks
     bool is_running = false;
     size_t behind = 0;            // on so many keys it is not the first

@@ -11,14 +11,16 @@ bool change_decision(const pb::Decide& step, pb::Decision& held) {
   const bool is_pending = is_meant && held.state() == pb::Decision::PENDING;
   switch (step.verb()) {
     case pb::Decide::OPEN:
-      if (!held.lock().empty() && held.lock() != step.spent() && !is_pending) return false;
+      if (!held.lock().empty() && held.lock() != step.spent()) return false;
       held = step.decision();
       held.set_state(pb::Decision::PENDING);
       return true;
+    case pb::Decide::AMEND:
     case pb::Decide::COMMIT:
       if (!is_pending) return false;
       held = step.decision();
-      held.set_state(pb::Decision::COMMITTED);
+      held.set_state(step.verb() == pb::Decide::AMEND ? pb::Decision::PENDING
+                                                      : pb::Decision::COMMITTED);
       return true;
     case pb::Decide::ABORT:
       if (is_pending) held.set_state(pb::Decision::ABORTED);
