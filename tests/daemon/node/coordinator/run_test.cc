@@ -60,7 +60,11 @@ struct Attempted {
   std::string text(size_t i) const { return reply<AtomicReply>(i).outcome.steps(0).value(); }
 
   Copy base;
-  RunFacts facts{.ballot = kBallot, .past_ms = kNowMs, .knows_time = true, .begin_ms = kNowMs};
+  RunFacts facts{.ballot = kBallot,
+                 .writer = kBallot.node,
+                 .past_ms = kNowMs,
+                 .knows_time = true,
+                 .begin_ms = kNowMs};
   Run done;
 };
 
@@ -148,7 +152,8 @@ TEST_CASE("run: the head of a record is enough only to replace its value") {
 TEST_CASE("run: long work needs another thread, and large answers end the run early") {
   const std::string large(1 << 20, 'v');
   Attempted key({.version = kBefore, .value = large});
-  CHECK(key.run({call({"APPEND", "k", "w"})}) == Need::kThread);
+  CHECK(key.run({call({"APPEND", "k", "w"})}) == Need::kNothing);
+  CHECK(key.run({call({"APPEND", "k", large})}) == Need::kThread);
   key.facts.may_take_long = true;
   CHECK(key.run({get(), call({"APPEND", "k", "w"})}) == Need::kNothing);
   CHECK(key.done.outcomes.size() == 2);
