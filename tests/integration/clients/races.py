@@ -1,5 +1,6 @@
 """The cases of races_test: races.py CASE BASE_PORT. A case yields what went wrong."""
 
+import itertools
 import random
 import sys
 import time
@@ -12,10 +13,15 @@ KEYS = [f"{CASE}:{number}" for number in range(1000)]
 CONTENDERS = 12
 CONTENTION_SECONDS = 3
 OK = b"OK"
+READERS = 4
+READING_SECONDS = 2
+READS_MIN = 20  # that saw something new; with fewer a case has shown nothing
+COMMANDS_MAX = 100_000  # of a transaction
+MIB = 1 << 20
 
 
-def connect(number):
-    return Connection(("127.0.0.1", BASE_PORT + number % 3), 10)
+def connect(number, timeout=10):
+    return Connection(("127.0.0.1", BASE_PORT + number % 3), timeout)
 
 
 CLIENTS = [connect(number) for number in range(3)]
@@ -45,10 +51,15 @@ def races(*commands):
     return results
 
 
+def replies_at(client, count):
+    replies = []
+    while len(replies) < count:
+        replies += client.receive()
+    return replies
+
+
 def reply_at(client):
-    while not (replies := client.receive()):
-        pass
-    return replies[0]
+    return replies_at(client, 1)[0]
 
 
 def has_one_winner(replies):
@@ -125,6 +136,97 @@ def watched_lifetime():
         reply = watcher.pipeline([["MULTI"], ["SET", key, "new"], ["EXEC"]])[-1]
         if reply != (None if changes else [OK]):
             yield f"EXEC got {reply} after {changes}"
+
+
+def beside_writer(write, read):
+    """Calls write(client, 1), write(client, 2), ... through the daemons in turn, and meanwhile read(client) again and again.
+    That returns the number that it has seen, and what is wrong, if anything."""
+    end = time.monotonic() + READING_SECONDS
+
+    def keep_reading(number):
+        results = []
+        with connect(number) as client:
+            while time.monotonic() < end:
+                results.append(read(client))
+        return results
+
+    write(CLIENTS[0], 0)
+    with ThreadPoolExecutor(READERS) as pool:
+        readers = [pool.submit(keep_reading, number) for number in range(READERS)]
+        for number in itertools.takewhile(lambda _: time.monotonic() < end, itertools.count(1)):
+            write(CLIENTS[number % 3], number)
+    results = [result for reader in readers for result in reader.result()]
+    yield from (words for _, words in results if words)
+    if (seen := len({number for number, _ in results})) < READS_MIN:
+        yield f"the readers saw only {seen} writes"
+
+
+def ready_job():
+    def write(client, number):
+        assert client.pipeline([("HSET", f"job:{number}", "state", "new"), ("SET", "ready", number)]) == [1, OK]
+
+    def read(client):
+        number = int(client.command("GET", "ready"))
+        state = client.command("HGET", f"job:{number}", "state")
+        return number, state != b"new" and f"job {number} is ready, and HGET got {state}"
+
+    return beside_writer(write, read)
+
+
+def whole_mset():
+    def write(client, number):
+        assert client.command("MSET", *(word for key in KEYS[:4] for word in (key, number))) == OK
+
+    def read(client):
+        values = client.command("MGET", *KEYS[:4])
+        return int(values[0]), values != values[:1] * 4 and f"MGET got {values}"
+
+    return beside_writer(write, read)
+
+
+def announced_write():
+    writer, reader, subscriber = CLIENTS
+    assert subscriber.command("SUBSCRIBE", CASE)[0] == b"subscribe"
+    for key in KEYS[:300]:
+        writer.send(encode("HSET", key, "state", "new") + encode("PUBLISH", CASE, key))
+        assert reply_at(subscriber)[2] == key.encode()
+        if (state := reader.command("HGET", key, "state")) != b"new":
+            yield f"{key} was announced, and HGET got {state}"
+        assert replies_at(writer, 2) == [1, 1]
+
+
+def multi_of_sets(count, value):
+    """The reply to EXEC."""
+    with connect(0, timeout=50) as client:
+        assert client.command("MULTI") == OK
+        client.pipeline([("SET", f"{CASE}:{number}", value) for number in range(count)])
+        return plain(client.command("EXEC"))
+
+
+def largest_multi():
+    if (reply := multi_of_sets(COMMANDS_MAX, "first")) != [OK] * COMMANDS_MAX:
+        yield f"EXEC of {COMMANDS_MAX} got {reply!s:.100}"
+    if (reply := multi_of_sets(COMMANDS_MAX + 1, "second")) != "EXECABORT":
+        yield f"EXEC of one more got {reply!s:.100}"
+    sample = [f"{CASE}:{number}" for number in (*range(0, COMMANDS_MAX, 100), COMMANDS_MAX - 1)]
+    if (values := set(CLIENTS[1].command("MGET", *sample))) != {b"first"}:
+        yield f"the keys hold {values}"
+
+
+def large_rename():
+    for value in (b"a" * 9 * MIB, b"b" * 9 * MIB):
+        if (replies := CLIENTS[0].pipeline([("SET", "spare", value), ("RENAME", "spare", "live")])) != [OK, OK]:
+            yield f"SET and RENAME got {replies}"
+        elif CLIENTS[1].pipeline([("GET", "live"), ("EXISTS", "spare")]) != [value, 0]:
+            yield "the value has not moved"
+
+
+def large_mget():
+    values = [letter * 6 * MIB for letter in (b"a", b"b", b"c")]
+    for key, value in zip(KEYS, values, strict=False):
+        assert CLIENTS[0].command("SET", key, value) == OK
+    if (reply := CLIENTS[1].command("MGET", *KEYS[:4])) != [*values, None]:
+        yield f"MGET got {reply!s:.100}"
 
 
 if wrong := list(globals()[CASE]()):
