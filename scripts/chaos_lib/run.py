@@ -105,7 +105,8 @@ class Run:
         self._continue_until(lambda: self.now() > whole + HEAL_SECONDS or self.cluster.is_compared())
         self.ended = self.now()
         operations = self._end_load()
-        violations, self.workload_figures = self.workloads.finish()
+        starts = [each for daemon in self.cluster.daemons.values() for each in daemon.starts]
+        violations, self.workload_figures = self.workloads.finish(starts)
         self.problems += violations
         self.observer.stop()
         self.stale_copies = stale_copies(self.cluster, self.options.keys)

@@ -56,9 +56,10 @@ class Session:
         self._calls = 0
         self._avoided: dict[int, float] = {}  # until when
 
-    def call(self, *commands: Command, same_connection: bool = False, answers: tuple[str, ...] = ()) -> Call:
+    def call(self, *commands: Command, same_connection: bool = False, answers: tuple[str, ...] = (),
+             all_replies: bool = False) -> Call:
         """Sends the commands at once. With `same_connection` they follow the last call, as EXEC must follow WATCH.
-        An error that begins with one of `answers` is a reply like any other."""
+        An error that begins with one of `answers` is a reply like any other. With `all_replies` the reply is the list of all."""
         if not same_connection and (self._calls >= CALLS_PER_CONNECTION or self._node not in self.targets):
             self.close()
         if not same_connection and self._connection is None:
@@ -80,7 +81,7 @@ class Session:
         for each in [*replies, *(last if isinstance(last, list) else [])]:
             if isinstance(each, ReplyError) and not str(each).startswith(answers):
                 return self._fail(start, UNKNOWN, str(each))
-        return Call(start, self._now(), self._node, OK, last)
+        return Call(start, self._now(), self._node, OK, replies if all_replies else last)
 
     def close(self) -> None:
         self._closer.close()
@@ -126,6 +127,7 @@ class Workload(ABC):
     def __init__(self) -> None:
         self.history: list[Any] = []
         self.digests: dict[str, str] = {}  # by script, as SCRIPT LOAD has answered
+        self.restarts: list[int] = []  # when daemons were started, in the time of a Call; known to `conclude`
         self.stopping = threading.Event()
 
     def evalsha(self, script: str, keys: Sequence[str], *arguments: object) -> Command:

@@ -1,9 +1,9 @@
-"""Stories for the selftest: small histories of the lock, the limiter and the transfers, and what is wrong with each."""
+"""Stories for the selftest: small histories of the workloads, and what is wrong with each."""
 
 from collections import Counter
 from collections.abc import Iterable, Iterator
 
-from . import limiter, medley_stories, script_lock, transfers, workloads
+from . import limiter, medley_stories, script_lock, several_keys, transfers, workloads
 from .history import OK, REFUSED, UNKNOWN
 from .transfers import ONCE, ORDER, OVERDRAWN, SUM
 from .workload import SECOND, Call, Violation
@@ -82,6 +82,42 @@ def _transfer_stories() -> Iterator[Story]:
         yield f"a transfer {what}", transfers.check(history), kinds
 
 
+def _chain_stories() -> Iterator[Story]:
+    def chain(outcome: int = OK) -> several_keys.Entry:
+        return several_keys.Entry(several_keys.CHAINS, 1, _call(1, outcome=outcome)._replace(end=3 * SECOND))
+
+    def read(at: float, *links: int) -> several_keys.Entry:
+        values = [b"1" if link in links else None for link in reversed(range(several_keys.LINKS))]
+        return several_keys.Entry(several_keys.CHAIN_READS, 1, _call(at, values))
+
+    for what, history, restart, is_wrong in [
+        ("happens in order", [chain(), read(1.5), read(2, 0, 1), read(4, *range(several_keys.LINKS))], 0, False),
+        ("has a gap", [chain(), read(2, 0, 2)], 0, True),
+        ("without an answer has a gap", [chain(UNKNOWN), read(4, 0, 2)], 0, False),
+        ("has a gap while a daemon restarts", [chain(), read(2, 0, 2)], 2, False),
+        ("is acknowledged and lacks its end", [chain(), read(4, 0, 1)], 2, True),
+    ]:
+        yield f"a pipeline {what}", several_keys.check(history, [restart * SECOND]), [several_keys.UNORDERED] * is_wrong
+
+
+def _row_stories() -> Iterator[Story]:
+    def mset(number: int, outcome: int = OK) -> several_keys.Entry:
+        return several_keys.Entry(several_keys.MSETS, number, _call(number, outcome=outcome))
+
+    def mget(at: float, first: bytes | None, others: bytes | None) -> several_keys.Entry:
+        return several_keys.Entry(several_keys.MGETS, 0, _call(at, [first, *[others] * (len(several_keys.ROW) - 1)]))
+
+    for what, history, is_wrong in [
+        ("happens", [mget(0, None, None), mset(1), mset(2), mget(3, b"2", b"2")], False),
+        ("without an answer happens late", [mset(1, UNKNOWN), mset(2), mget(3, b"1", b"1")], False),
+        ("without an answer happens by half", [mset(1), mset(2, UNKNOWN), mget(3, b"2", b"1")], True),
+        ("is refused and happens", [mset(1, REFUSED), mget(3, b"1", b"1")], True),
+        ("is lost", [mset(1), mget(3, None, None)], True),
+        ("is undone", [mset(1), mset(2), mget(3, b"1", b"1")], True),
+    ]:
+        yield f"an MSET {what}", several_keys.check(history, []), [several_keys.TORN] * is_wrong
+
+
 def _service_stories() -> Iterator[Story]:
     workload = transfers.Transfers()
     everything = Counter(workload.MUST_SUCCEED)
@@ -93,4 +129,5 @@ def _service_stories() -> Iterator[Story]:
 
 
 def stories() -> list[Story]:
-    return [*_lock_stories(), *_limiter_stories(), *_transfer_stories(), *medley_stories.stories(), *_service_stories()]
+    return [*_lock_stories(), *_limiter_stories(), *_transfer_stories(), *medley_stories.stories(), *_chain_stories(),
+            *_row_stories(), *_service_stories()]

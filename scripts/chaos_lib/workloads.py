@@ -1,4 +1,4 @@
-"""Workloads: the process that runs the lock, the limiter, the transfers and the medley beside the load, and checks them."""
+"""Workloads: the process that runs the lock, the limiter, the transfers, the medley and several keys beside the load, and checks them."""
 
 import multiprocessing
 import os
@@ -11,15 +11,15 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import NamedTuple
 
-from . import helper, limiter, medley, script_lock, transfers
+from . import helper, limiter, medley, script_lock, several_keys, transfers
 from .history import OK
 from .workload import Call, Session, Targets, Violation, Workload
 
 FORGOTTEN = "forgotten"
 IDLE = "idle"
-PROMISES = script_lock.PROMISES | limiter.PROMISES | transfers.PROMISES | medley.PROMISES | {
+PROMISES = script_lock.PROMISES | limiter.PROMISES | transfers.PROMISES | medley.PROMISES | several_keys.PROMISES | {
     FORGOTTEN: "a script that was loaded once is known at every daemon",
-    IDLE: "the lock, the limiter, the transfers and the medley get work done",
+    IDLE: "the lock, the limiter, the transfers, the medley and the pipelines get work done",
 }
 
 PAUSE_SECONDS_MAX = 0.1  # between two turns of a client
@@ -44,9 +44,11 @@ class Workloads:
         except OSError:
             pass  # `finish` reports it
 
-    def finish(self) -> Result:
+    def finish(self, restarts: list[int]) -> Result:
+        """`restarts`: when daemons were started, in monotonic ns."""
         self.tell(None)
         try:
+            self._pipe.send(restarts)
             result: Result = self._pipe.recv()
         except (EOFError, OSError):
             result = Result([Violation(IDLE, "their process has failed")], {})
@@ -57,7 +59,8 @@ class Workloads:
 
     def _serve(self, pipe: Connection, seed: int, began: int, folder: Path) -> None:
         self._pipe.close()
-        workloads: list[Workload] = [script_lock.ScriptLock(), limiter.Limiter(), transfers.Transfers(), medley.Medley()]
+        workloads: list[Workload] = [script_lock.ScriptLock(), limiter.Limiter(), transfers.Transfers(), medley.Medley(),
+                                     several_keys.SeveralKeys()]
         sessions = {each: [Session(began, random.Random(f"{seed} {each.NAME} {client}")) for client in range(each.CLIENTS)]
                     for each in workloads}
         clients = [(workload, session) for workload, mine in sessions.items() for session in mine]
@@ -68,9 +71,11 @@ class Workloads:
                 while (targets := pipe.recv()) is not None:
                     for _, session in clients:
                         session.targets = targets
+                restarts = [each - began for each in pipe.recv()]
             except EOFError:
                 os._exit(0)  # the run is gone
             for workload in workloads:
+                workload.restarts = restarts
                 workload.stopping.set()
         for each in running:
             each.result()
