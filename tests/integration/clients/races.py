@@ -15,7 +15,8 @@ CONTENTION_SECONDS = 3
 OK = b"OK"
 READERS = 4
 READING_SECONDS = 2
-READS_MIN = 20  # that saw something new; with fewer a case has shown nothing
+SEEN_MIN = 20  # writes; with fewer a case has shown nothing
+EXTRA_SECONDS = 20  # to see them on a busy machine
 COMMANDS_MAX = 100_000  # of a transaction
 MIB = 1 << 20
 
@@ -138,27 +139,34 @@ def watched_lifetime():
             yield f"EXEC got {reply} after {changes}"
 
 
-def beside_writer(write, read):
-    """Calls write(client, 1), write(client, 2), ... through the daemons in turn, and meanwhile read(client) again and again.
+def beside_writers(write, read):
+    """Calls write(client, 1), write(client, 2), ... through all daemons at once, and meanwhile read(client) again and again.
     That returns the number that it has seen, and what is wrong, if anything."""
     end = time.monotonic() + READING_SECONDS
+    numbers = itertools.count(1)
+    seen, wrong = set(), []
 
-    def keep_reading(number):
-        results = []
-        with connect(number) as client:
-            while time.monotonic() < end:
-                results.append(read(client))
-        return results
+    def goes_on():
+        return time.monotonic() < end + (EXTRA_SECONDS if len(seen) < SEEN_MIN else 0)
+
+    def keep_writing(client):
+        while goes_on():
+            write(client, next(numbers))
+
+    def keep_reading(daemon):
+        with connect(daemon) as client:
+            while goes_on():
+                number, words = read(client)
+                seen.add(number)
+                if words:
+                    wrong.append(words)
 
     write(CLIENTS[0], 0)
-    with ThreadPoolExecutor(READERS) as pool:
-        readers = [pool.submit(keep_reading, number) for number in range(READERS)]
-        for number in itertools.takewhile(lambda _: time.monotonic() < end, itertools.count(1)):
-            write(CLIENTS[number % 3], number)
-    results = [result for reader in readers for result in reader.result()]
-    yield from (words for _, words in results if words)
-    if (seen := len({number for number, _ in results})) < READS_MIN:
-        yield f"the readers saw only {seen} writes"
+    with ThreadPoolExecutor(READERS + len(CLIENTS)) as pool:
+        list(itertools.chain(pool.map(keep_reading, range(READERS)), pool.map(keep_writing, CLIENTS)))
+    yield from wrong
+    if len(seen) < SEEN_MIN:
+        yield f"the readers saw only {len(seen)} writes"
 
 
 def ready_job():
@@ -170,7 +178,7 @@ def ready_job():
         state = client.command("HGET", f"job:{number}", "state")
         return number, state != b"new" and f"job {number} is ready, and HGET got {state}"
 
-    return beside_writer(write, read)
+    return beside_writers(write, read)
 
 
 def whole_mset():
@@ -178,10 +186,11 @@ def whole_mset():
         assert client.command("MSET", *(word for key in KEYS[:4] for word in (key, number))) == OK
 
     def read(client):
-        values = client.command("MGET", *KEYS[:4])
-        return int(values[0]), values != values[:1] * 4 and f"MGET got {values}"
+        replies = client.pipeline([("MGET", *KEYS[:4])] * 10)  # a half is rare
+        torn = [values for values in replies if values != values[:1] * 4]
+        return int(replies[0][0]), torn and f"MGET got {torn[0]}"
 
-    return beside_writer(write, read)
+    return beside_writers(write, read)
 
 
 def announced_write():
