@@ -1,6 +1,7 @@
 #include "daemon/resp/session.h"
 
 #include <algorithm>
+#include <charconv>
 #include <utility>
 
 #include "daemon/node/base/node_config.h"
@@ -32,6 +33,21 @@ bool may_change_user(const Arguments& arguments) {
   return command != nullptr && command->needs_no_user();
 }
 
+// By the answer of EXISTS, or of MGET.
+size_t found_keys(std::string_view answer) {
+  size_t found = 0;
+  while (!answer.empty()) {
+    size_t number = 0;
+    const auto parsed = std::from_chars(answer.data() + 1, answer.data() + answer.size(), number);
+    if (answer.front() == ':') return number;
+    const bool is_value = answer.front() == '$' && parsed.ec == std::errc();  // a null has no size
+    found += is_value ? 1 : 0;
+    answer.remove_prefix(
+        std::min(answer.find('\n') + 1 + (is_value ? number + 2 : 0), answer.size()));
+  }
+  return found;
+}
+
 // An assignment would leave its strings their memory.
 template <typename Value>
 void release(Value& value) {
@@ -46,6 +62,7 @@ class Session::Impl {
        CommandCounts* counts)
       : env_(env),
         budget_(budget),
+        counts_(counts),
         limits_(limits),
         parser_(limits),
         pipeline_(info.id, limits, env, budget, counts) {
@@ -101,6 +118,7 @@ class Session::Impl {
       whole_.reset();
       if (needs_parts(action_, reply)) return pipeline_.skip(id);
       has_whole_ = true;
+      count_whole_read(reply);
     }
     if (watching_ && watching_->id == id && node::is_final(reply)) {
       connection_.transaction.on_watched(watching_->key, reply);
@@ -221,6 +239,7 @@ class Session::Impl {
   Leftovers take_leftovers() {
     Leftovers leftovers;
     pipeline_.leave_to(leftovers);
+    if (whole_) leftovers.permits.push_back(std::move(permit_));
     return leftovers;
   }
 
@@ -336,6 +355,7 @@ class Session::Impl {
         if (!action_.is_whole_first) return;
         pipeline_.add(Rendering::kReply, connection_.protocol, std::move(action_.request), bytes);
         whole_ = pipeline_.newest();
+        whole_keys_ = arguments.size() - 1;
         return;
       case Action::Kind::kTransaction:
         return pipeline_.add_transaction(std::move(action_.exec), connection_.protocol, bytes);
@@ -374,6 +394,16 @@ class Session::Impl {
     return true;
   }
 
+  void count_whole_read(const node::Reply& reply) {
+    const auto* const done = std::get_if<node::AtomicReply>(&reply);
+    if (counts_ == nullptr || done == nullptr || action_.part != Action::Part::kGet) return;
+    const pb::StepOutcome& step = done->outcome.steps(0);
+    if (!step.error().empty()) return;
+    const size_t hits = found_keys(step.value());
+    (*counts_)[action_.command].hits += hits;
+    (*counts_)[action_.command].misses += whole_keys_ - hits;
+  }
+
   void stop_with_error() {
     std::string text;
     ReplyWriter(text, connection_.protocol)
@@ -385,6 +415,7 @@ class Session::Impl {
 
   SessionEnv& env_;
   Budget& budget_;
+  CommandCounts* const counts_;
   const SessionLimits limits_;
   Parser parser_;
   Pipeline pipeline_;
@@ -394,8 +425,9 @@ class Session::Impl {
   bool in_parts_ = false;  // action_ has keys left, and its bytes are kept
   size_t next_part_ = 0;
   std::optional<node::RequestId> whole_;  // all keys of action_ are being tried at one moment
-  bool has_whole_ = false;                // and that was its answer
-  bool logging_in_ = false;               // action_ is a login, whose result is to come
+  size_t whole_keys_ = 0;
+  bool has_whole_ = false;   // and that was its answer
+  bool logging_in_ = false;  // action_ is a login, whose result is to come
   // The key of a WATCH that is being read; nothing else is meanwhile.
   struct Watching {
     node::RequestId id;

@@ -1,6 +1,6 @@
 // Session: one client connection without its socket. Bytes go in and typed requests go out to the
-// Node; replies come back in any order and leave as bytes in the order of the commands. Commands on
-// the same key run in order, others concurrently. Used from the loop's thread only.
+// Node; replies come back in any order and leave as bytes in the order of the commands. Commands
+// happen in that order, too (pipeline.h). Used from the loop's thread only.
 #pragma once
 
 #include <cstdint>

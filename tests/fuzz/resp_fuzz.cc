@@ -40,6 +40,8 @@ std::string interleaved(std::string_view bytes, uint64_t seed, bool with_errors,
   std::minstd_rand random(static_cast<uint32_t>(seed ^ (seed >> 32)));
   Talk talk({.pipeline_max = 1 + random() % 8, .pause_bytes = 1 + random() % 4096});
   if (with_errors) talk.node.broken["k"] = {node::ErrorReply::kTimeout, "outcome\r\nunknown"};
+  talk.node.chain_max = 1 + random() % 8;
+  if (with_errors && random() % 2 == 0) talk.node.refuse_transactions();
   std::string said;
   size_t sent = 0;
   while (sent < bytes.size() || !talk.node.running.empty() || !talk.session.output().empty()) {

@@ -42,9 +42,6 @@ void prepare_queued(const Command& command, const Arguments& arguments, Connecti
   if (transaction.names) connection.names = *transaction.names;
   command.handler(arguments, connection, action);
   transaction.names = std::exchange(connection.names, std::move(before));
-  // The names change when EXEC arrives, before it is known whether the watched key has changed.
-  if (transaction.watches_any() && *transaction.names != connection.names)
-    transaction.refuse(": after WATCH, it cannot change the names of the connection");
 }
 
 void queue(const Command& command, const Arguments& arguments, Connection& connection,
@@ -87,6 +84,9 @@ void discard(const Arguments&, Connection& connection, Action& action) {
 void exec(const Arguments&, Connection& connection, Action& action) {
   if (!connection.transaction.is_open) return answer_error("ERR EXEC without MULTI", action);
   Transaction transaction = std::exchange(connection.transaction, {});
+  // The names change now, before it is known whether a watched key has changed.
+  if (transaction.names && *transaction.names != connection.names && transaction.watches_any())
+    transaction.refuse(": after WATCH, it cannot change the names of the connection");
   if (!transaction.refusal.empty()) {
     return answer_error("EXECABORT Transaction discarded" + transaction.refusal, action);
   }

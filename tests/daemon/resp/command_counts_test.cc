@@ -19,10 +19,10 @@ struct CountedTalk {
   void say(std::initializer_list<std::string_view> arguments) {
     session.on_bytes(command(arguments));
     while (!node.running.empty()) {
-      const FakeNode::Running running = node.running.back();
-      node.running.pop_back();
+      FakeNode::Running running = node.take(node.running.size() - 1);
       last_command = session.command_of(running.id);
-      session.on_reply(running.id, node.execute(running.request));
+      session.on_reply(running.id, *std::move(running.reply));
+      if (session.wants_bytes()) session.resume();
     }
   }
   const CommandCount& of(std::string_view name) { return counts.at(number_of(name)); }
@@ -48,6 +48,14 @@ TEST_CASE("command counts: answers, errors, hits and misses, each under its comm
   CHECK(talk.of("GET").misses == 1);
 
   // One command, a hit or miss for each key.
+  SUBCASE("at one moment") {}
+  SUBCASE("key by key") {
+    talk.node.refuse_transactions();
+  }
+  talk.say({"EXISTS", "a", "absent", "a"});
+  CHECK(talk.of("EXISTS").hits == 2);
+  CHECK(talk.of("EXISTS").misses == 1);
+  talk.say({"SET", "a", "\r\n$-1\r\n"});
   talk.say({"MGET", "a", "absent", "a"});
   CHECK(talk.of("MGET").requests == 1);
   CHECK(talk.of("MGET").hits == 2);

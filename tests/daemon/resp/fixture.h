@@ -1,5 +1,6 @@
 // FakeNode and Talk: a Session whose Node is a map, for tests that read like a conversation. A test
-// decides which request is answered when. Used by the resp tests.
+// decides which request of a batch is answered when; they run in their order all the same. Used by
+// the resp tests.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -7,7 +8,9 @@
 #include <algorithm>
 #include <initializer_list>
 #include <map>
+#include <memory>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -30,6 +33,7 @@ struct FakeNode : SessionEnv {
   struct Running {
     node::RequestId id;
     node::Request request;
+    std::optional<node::Reply> reply{};  // it has run
   };
   struct Stored {
     std::string value;
@@ -38,6 +42,15 @@ struct FakeNode : SessionEnv {
   };
 
   void submit(node::RequestId id, node::Request&& request) override {
+    const node::Chain* const chain = node::chain_of(request);
+    if (has_next && chain == nullptr) throw std::logic_error("it cannot be in a chain");
+    if (!has_next) {
+      const bool publishes = node::is_one_of<node::PublishRequest>(request);
+      if (!running.empty() && !(publishes && request.index() == running.back().request.index()))
+        throw std::logic_error("two batches at once");
+      chain_left = chain_max;
+    }
+    has_next = chain != nullptr && chain->has_next;
     running.push_back({id, std::move(request)});
     ++submitted;
     submitted_max = std::max(submitted_max, running.size());
@@ -52,6 +65,38 @@ struct FakeNode : SessionEnv {
       return std::unexpected("WRONGPASS no");
     }
     return found->second;
+  }
+
+  // Removes the running request number `index`, with its reply. Those before it run first.
+  Running take(size_t index) {
+    if (has_next) throw std::logic_error("the chain has no end");
+    size_t next = index + 1;
+    while (next > 0 && !running.at(next - 1).reply) --next;
+    for (; next <= index; ++next) running[next].reply = run_in_chain(running[next].request);
+    Running taken = std::move(running[index]);
+    running.erase(running.begin() + static_cast<std::ptrdiff_t>(index));
+    return taken;
+  }
+
+  node::Reply run_in_chain(const node::Request& request) {
+    if (node::chain_of(request) == nullptr) return execute(request);
+    if (chain_left > 0 || node::is_one_of<node::GetRequest>(request)) {
+      node::Reply reply = execute(request);
+      if (std::holds_alternative<node::LargeReply>(reply)) {
+        chain_left = 0;
+        return reply;
+      }
+      if (chain_left > 0) {
+        --chain_left;
+        return reply;
+      }
+    }
+    return node::ReturnedReply{std::make_shared<node::Request>(request)};
+  }
+
+  // Commands on several keys then go key by key.
+  void refuse_transactions(node::ErrorReply::Code code = node::ErrorReply::kTooBig) {
+    transaction_error = {code, "no transaction"};
   }
 
   node::Reply execute(const node::Request& request) {
@@ -97,8 +142,9 @@ struct FakeNode : SessionEnv {
       if (outcome.refused_bytes() > 0) return node::LargeReply{outcome.refused_bytes()};
       return node::AtomicReply{std::move(outcome)};
     }
-    if (std::holds_alternative<node::TransactionRequest>(request))
-      return node::ErrorReply{node::ErrorReply::kUnavailable, "the map has no transactions"};
+    if (const auto* transaction = std::get_if<node::TransactionRequest>(&request))
+      return transact(*transaction);
+    if (std::holds_alternative<node::PublishRequest>(request)) return node::IntegerReply{0};
     if (std::holds_alternative<node::OwnersRequest>(request)) {
       return node::OwnersReply{7, {{"n1", "a1", "127.0.0.1:7001", "alive"}}, {}};
     }
@@ -140,6 +186,36 @@ struct FakeNode : SessionEnv {
     return outcome;
   }
 
+  node::Reply transact(const node::TransactionRequest& request) {
+    if (transaction_error) return *transaction_error;
+    std::vector<node::Key> keys;
+    pb::AtomicOutcome outcome;
+    for (const auto& key : request.keys) {
+      if (broken.contains(key.name)) return broken[key.name];
+      const auto found = store.find(key.name);
+      const uint64_t changed = found == store.end() ? 0 : found->second.version;
+      if (key.watch.is_watched() && key.watch.watched_hlc() != changed)
+        outcome.set_is_changed(true);
+      keys.push_back({.name = key.name});
+      if (found == store.end()) continue;
+      keys.back().state = {key.needs_value ? found->second.value : "",
+                           static_cast<uint64_t>(found->second.expires_at_ms)};
+    }
+    if (outcome.is_changed()) return node::AtomicReply{std::move(outcome)};
+    node::Keyspace keyspace{.keys = keys, .now_ms = static_cast<uint64_t>(now_ms)};
+    outcome = node::apply(request.command, keyspace);
+    if (outcome.refused_bytes() > 0) return node::LargeReply{outcome.refused_bytes()};
+    for (const auto& [name, state, is_written] : keys) {
+      if (!state.value) {
+        store.erase(std::string(name));
+      } else if (is_written) {
+        store[std::string(name)] = {*state.value, static_cast<int64_t>(state.expires_at_ms),
+                                    ++version};
+      }
+    }
+    return node::AtomicReply{std::move(outcome)};
+  }
+
   int64_t now_ms = 1'000'000;
   uint64_t version = 0;
   std::map<std::string, UserPtr> users;
@@ -147,6 +223,10 @@ struct FakeNode : SessionEnv {
   std::vector<Running> running;
   std::map<std::string, Stored> store;
   std::map<std::string, node::ErrorReply> broken;  // keys whose requests fail
+  std::optional<node::ErrorReply> transaction_error;
+  size_t chain_max = SIZE_MAX;  // the rest of a longer chain is returned
+  size_t chain_left = 0;
+  bool has_next = false;
   size_t submitted = 0;
   size_t submitted_max = 0;  // at once
 };
@@ -173,9 +253,8 @@ struct Talk {
 
   // Answers the running request number `index`.
   void answer(size_t index) {
-    FakeNode::Running running = std::move(node.running.at(index));
-    node.running.erase(node.running.begin() + static_cast<std::ptrdiff_t>(index));
-    session.on_reply(running.id, node.execute(running.request));
+    FakeNode::Running running = node.take(index);
+    session.on_reply(running.id, *std::move(running.reply));
     budget.grant();
   }
   // Answers all, the newest first, until nothing runs and nothing more is read.

@@ -120,10 +120,11 @@ TEST_CASE("hostile: a flood of commands without a reader stops at the pause") {
 
 TEST_CASE("hostile: a flood of requests that nobody answers stops at the pipeline's limit") {
   Talk talk;
-  for (int i = 0; i < 100'000 && talk.session.wants_bytes(); ++i) {
-    talk.session.on_bytes(command({"SET", std::to_string(i), "v"}));
+  int sent = 0;
+  for (; sent < 100'000 && talk.session.wants_bytes(); ++sent) {
+    talk.session.on_bytes(command({"SET", std::to_string(sent), "v"}));
   }
-  CHECK(talk.node.running.size() == 1024);
+  CHECK(sent == 1024);
 }
 
 TEST_CASE("hostile: a flood on one key queues no more than the limit") {

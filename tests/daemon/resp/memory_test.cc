@@ -119,8 +119,9 @@ TEST_CASE("session memory: much input that waits takes little more than its size
   CHECK(talk.say("").size() == 66 * 5);
 }
 
-TEST_CASE("session memory: small commands that wait for their key count with all that they take") {
-  std::string commands;
+TEST_CASE(
+    "session memory: small commands that wait for their batch count with all that they take") {
+  std::string commands = "GET k\r\n";
   for (int i = 0; i < 1000; ++i) commands += "INCR k\r\n";
   Talk talk;
   const size_t before = heap_bytes();
@@ -153,6 +154,16 @@ TEST_CASE("session memory: long descriptions of the cluster wait until the clien
   CHECK(talk.session.output().size() < 200);
   while (!talk.say("").empty()) continue;
   CHECK(talk.node.submitted == 300);
+}
+
+TEST_CASE("session memory: the largest transaction counts with about all that it takes") {
+  Talk talk;
+  const size_t before = heap_bytes();
+  talk.say({"MULTI"});
+  for (int i = 0; i < 100'000; ++i) talk.say({"SET", "key:" + std::to_string(i), "value"});
+  CHECK(heap_bytes() < before + talk.session.held_bytes() / 4 * 5);
+  talk.say({"DISCARD"});
+  CHECK(heap_bytes() < before + kMib);
 }
 
 }  // namespace

@@ -82,7 +82,6 @@ TEST_CASE("permits: a value that grows between the two reads arrives, and so do 
   reader.session.on_bytes(reader.gets);
   reader.answer(0);
   reader.answer(0);
-  reader.answer(1);
   reader.node.store["0"].value.resize(5 * kBytes);
   CHECK(reader.say("").size() > 6 * kBytes);
   CHECK(budget.answers.held() == 0);
@@ -125,7 +124,13 @@ TEST_CASE("permits: those of an ended session stay until its requests are answer
   Leftovers leftovers;
   {
     Talk gone({}, false, &budget);
-    gone.session.on_bytes(command({"SET", "k", std::string(kBytes, 'v')}));
+    const std::string value(kBytes, 'v');
+    SUBCASE("of one key") {
+      gone.session.on_bytes(command({"SET", "k", value}));
+    }
+    SUBCASE("of several") {
+      gone.session.on_bytes(command({"MSET", "k", value, "j", "v"}));
+    }
     leftovers = gone.session.take_leftovers();
   }
   CHECK(budget.commands.held() >= kBytes);
@@ -169,6 +174,51 @@ TEST_CASE("sharing: deletions, lifetimes, and requests at different levels stay 
   CHECK(talk.node.submitted == 5);
   talk.say("SET k v\r\nSET k v EX 10\r\n");  // only the second needs the cluster's time
   CHECK(talk.node.submitted == 7);
+}
+
+TEST_CASE("sharing: a request that is returned still stands for all of its commands") {
+  Talk talk;
+  talk.node.chain_max = 1;
+  CHECK(talk.say("SET a 1\r\nSET k 1\r\nSET k 2\r\nGET k\r\nGET k\r\nDEL k\r\n") ==
+        "+OK\r\n+OK\r\n+OK\r\n$1\r\n2\r\n$1\r\n2\r\n:1\r\n");
+  CHECK(talk.budget.running == 0);
+  CHECK(talk.session.waiting_bytes() == 0);
+}
+
+TEST_CASE("permits: a request that is returned keeps its permit") {
+  Budget budget;
+  Reader reader(budget, 3);
+  reader.node.chain_max = 1;
+  reader.session.on_bytes(reader.gets);
+  for (int i = 0; i < 3; ++i) reader.answer(0);
+  REQUIRE(reader.node.running.size() == 3);
+  reader.answer(2);
+  CHECK(budget.answers.held() == 3 * (kBytes + 4));
+  CHECK(reader.say("").size() > 3 * kBytes);
+  CHECK(budget.answers.held() == 0);
+}
+
+TEST_CASE("permits: a write does not overtake a read that waits for one") {
+  Budget budget({.answer_bytes = kBytes * 3 / 2});
+  Reader stalled(budget), client(budget);
+  stalled.session.on_bytes(stalled.gets);
+  stalled.answer_all();
+  CHECK(client.say("SET a 1\r\nGET 0\r\nSET b 1\r\n") == "+OK\r\n");
+  CHECK_FALSE(client.node.store.contains("b"));
+  stalled.take();
+  CHECK(client.say("").ends_with("v\r\n+OK\r\n"));
+}
+
+TEST_CASE("permits: none stays of large commands on several keys") {
+  Talk talk;
+  SUBCASE("at one moment") {}
+  SUBCASE("key by key") {
+    talk.node.refuse_transactions();
+  }
+  const std::string value(kBytes, 'v');
+  CHECK(talk.say({"MSET", "a", value, "b", value}) == "+OK\r\n");
+  CHECK(talk.say({"MGET", "a", "b"}).size() > 2 * kBytes);
+  CHECK(talk.budget.commands.held() + talk.budget.answers.held() == 0);
 }
 
 }  // namespace

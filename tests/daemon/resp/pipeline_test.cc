@@ -6,12 +6,11 @@
 #include <vector>
 
 #include "daemon/node/base/node_config.h"
-#include "daemon/resp/rendering.h"
 #include "tests/daemon/resp/fixture.h"
 
 namespace torc::resp::pipeline_test {
 
-TEST_CASE("pipeline: commands on different keys run at once and are answered in order") {
+TEST_CASE("pipeline: the requests of a batch run at once and are answered in order") {
   Talk talk;
   talk.session.on_bytes(command({"SET", "a", "1"}) + command({"GET", "b"}) +
                         command({"SET", "c", "3"}));
@@ -23,17 +22,100 @@ TEST_CASE("pipeline: commands on different keys run at once and are answered in 
   CHECK(talk.take() == "+OK\r\n$-1\r\n+OK\r\n");
 }
 
-TEST_CASE("pipeline: commands on one key run one after another") {
+TEST_CASE("pipeline: a batch is a row of reads, of writes with reads between, or of PUBLISH") {
   Talk talk;
-  talk.session.on_bytes(command({"SET", "k", "1"}) + command({"GET", "k"}) +
-                        command({"SET", "k", "2"}) + command({"GET", "k"}) + command({"GET", "j"}));
-  REQUIRE(talk.node.running.size() == 2);  // the first SET k, and GET j
-  CHECK(std::holds_alternative<node::PutRequest>(talk.node.running[0].request));
+  talk.session.on_bytes(
+      "GET a\r\nPING\r\nGET b\r\n"
+      "SET a 1\r\nGET a\r\nINCR a\r\n"
+      "GET a\r\n"
+      "PUBLISH c x\r\nPUBLISH d x\r\n"
+      "RENAME a b\r\n"
+      "DBSIZE\r\n"
+      "GET b\r\n");
+  std::vector<size_t> sizes;
+  while (!talk.node.running.empty()) {
+    sizes.push_back(talk.node.running.size());
+    for (size_t left = sizes.back(); left > 0; --left) talk.answer(left - 1);
+  }
+  CHECK(sizes == std::vector<size_t>{2, 3, 1, 2, 1, 1, 1});
+  CHECK(talk.take() ==
+        "$-1\r\n+PONG\r\n$-1\r\n+OK\r\n$1\r\n1\r\n:2\r\n$1\r\n2\r\n:0\r\n:0\r\n+OK\r\n:42\r\n$"
+        "1\r\n2\r\n");
+}
+
+TEST_CASE("pipeline: what arrives while a batch runs waits for all of it") {
+  Talk talk;
+  talk.session.on_bytes("SET a 1\r\nSET b 1\r\n");
+  talk.session.on_bytes("SET c 1\r\nSET d 1\r\n");
   talk.answer(0);
-  REQUIRE(talk.node.running.size() == 2);
-  CHECK(std::holds_alternative<node::GetRequest>(talk.node.running[1].request));
-  talk.answer_all();
-  CHECK(talk.take() == "+OK\r\n$1\r\n1\r\n+OK\r\n$1\r\n2\r\n$-1\r\n");
+  CHECK(talk.node.submitted == 2);
+  talk.answer(0);
+  CHECK(talk.node.running.size() == 2);
+}
+
+TEST_CASE("pipeline: returned requests happen once, and are not sent back and forth for long") {
+  Talk talk;
+  talk.node.chain_max = 1;
+  std::string commands, wanted;
+  for (int i = 1; i <= 1000; ++i) {
+    commands += "INCR k\r\n";
+    wanted += ":" + std::to_string(i) + "\r\n";
+  }
+  CHECK(talk.say(commands) == wanted);
+  CHECK(talk.node.submitted < 20'000);
+  CHECK(talk.budget.running == 0);
+  CHECK(talk.session.waiting_bytes() == 0);
+
+  talk.node.chain_max = SIZE_MAX;
+  talk.node.submitted_max = 0;
+  talk.say(commands);
+  CHECK(talk.node.submitted_max >= 256);  // batches grow again
+}
+
+TEST_CASE("pipeline: a command on several keys is one request, and nothing overtakes it") {
+  Talk talk;
+  CHECK(talk.say(
+            "MSET a 1 b 2\r\nMGET a b\r\nEXISTS a b c\r\nTOUCH a c\r\nUNLINK a c\r\nDEL a b\r\n") ==
+        "+OK\r\n*2\r\n$1\r\n1\r\n$1\r\n2\r\n:2\r\n:1\r\n:1\r\n:1\r\n");
+  CHECK(talk.node.submitted == 6);
+  talk.node.refuse_transactions();
+  CHECK(talk.say("MSET a 1 b 2\r\nINCR b\r\n") == "+OK\r\n:3\r\n");
+}
+
+TEST_CASE("pipeline: it goes key by key only if it is too large, or deletes from a full disk") {
+  Talk talk;
+  talk.node.refuse_transactions(node::ErrorReply::kTimeout);
+  CHECK(talk.say("DEL a b\r\n") == "-TIMEOUT no transaction\r\n");
+  talk.node.refuse_transactions(node::ErrorReply::kDiskFull);
+  CHECK(talk.say("MSET a 1 b 2\r\n").ends_with(" no transaction\r\n"));
+  CHECK(talk.node.submitted == 2);
+  CHECK(talk.say("DEL a b\r\n") == ":0\r\n");
+  CHECK(talk.node.submitted == 5);
+}
+
+TEST_CASE("pipeline: at a weak level, or with too many keys, it goes key by key at once") {
+  const auto is_whole = [](const std::string& before, size_t keys) {
+    Talk talk;
+    talk.say(before);
+    std::string bytes = "*" + std::to_string(keys + 1) + "\r\n$4\r\nMGET\r\n";
+    for (size_t i = 0; i < keys; ++i) bytes += "$7\r\n" + std::to_string(1'000'000 + i) + "\r\n";
+    talk.session.on_bytes(bytes);
+    return node::is_one_of<node::TransactionRequest>(talk.node.running.at(0).request);
+  };
+  CHECK(is_whole("TORC.CONSISTENCY WRITE one\r\n", 2));
+  CHECK_FALSE(is_whole("TORC.CONSISTENCY READ one\r\n", 2));
+  CHECK(is_whole("", 100'000));
+  CHECK_FALSE(is_whole("", 100'001));
+}
+
+TEST_CASE("pipeline: an MGET that is too large for one reply of the Node still arrives") {
+  Talk talk;
+  constexpr size_t kKeys = 8, kBytes = 9'000'000;
+  for (char key = '0'; key < '8'; ++key) talk.node.store[{key}].value.assign(kBytes, key);
+  size_t bytes = talk.say("MGET 0 1 2 3 4 5 6 7\r\n").size();
+  for (size_t i = 0; i < kKeys; ++i) bytes += talk.say("").size();
+  CHECK(bytes == 4 + kKeys * (kBytes + 12));
+  CHECK(talk.budget.answers.held() == 0);
 }
 
 TEST_CASE("pipeline: requests about the whole cluster run one after another") {
@@ -104,6 +186,7 @@ TEST_CASE("pipeline: at its limit nothing is read, and it goes on when there is 
 
 TEST_CASE("pipeline: a command over more keys than the limit runs in portions") {
   Talk talk({.pipeline_max = 3});
+  talk.node.refuse_transactions();
   std::string set = "*21\r\n$4\r\nMSET\r\n";
   std::string get = "*11\r\n$4\r\nMGET\r\n";
   std::string values = "*10\r\n";
@@ -119,6 +202,7 @@ TEST_CASE("pipeline: a command over more keys than the limit runs in portions") 
 
 TEST_CASE("pipeline: a command over many keys gives up the rest when one has failed") {
   Talk talk({.pipeline_max = 2});
+  talk.node.refuse_transactions();
   talk.node.broken["a"] = {node::ErrorReply::kUnavailable, "x"};
   CHECK(talk.say({"MSET", "a", "1", "b", "2", "c", "3", "d", "4"}) == "-UNAVAILABLE x\r\n");
   CHECK(talk.node.store.contains("b"));  // was under way
@@ -137,14 +221,15 @@ TEST_CASE("pipeline: requests that hold many bytes pause reading before their nu
   CHECK(talk.take() == "+OK\r\n+OK\r\n+OK\r\n");
 }
 
-TEST_CASE("pipeline: one client runs a MiB of small writes at once, and more of large ones") {
+TEST_CASE("pipeline: one client has a MiB of small writes under way, and more of large ones") {
   const auto running_of = [](size_t value_bytes) {
     Talk talk;
-    for (int i = 0; i < 100 && talk.session.wants_bytes(); ++i) {
-      talk.session.on_bytes(command({"SET", std::to_string(i), std::string(value_bytes, 'v')}));
+    int running = 0;
+    for (; running < 100 && talk.session.wants_bytes(); ++running) {
+      talk.session.on_bytes(
+          command({"SET", std::to_string(running), std::string(value_bytes, 'v')}));
       talk.session.resume();
     }
-    const size_t running = talk.node.running.size();
     talk.answer_all();
     CHECK(talk.session.wants_bytes());
     return running;
@@ -165,6 +250,7 @@ TEST_CASE("pipeline: unsent answers pause reading until they are taken") {
 
 TEST_CASE("pipeline: a command over many keys ends although its own answer is large") {
   Talk talk({.pipeline_max = 2, .pause_bytes = 10});
+  talk.node.refuse_transactions();
   for (const char* key : {"a", "b", "c", "d"}) talk.say({"SET", key, "0123456789"});
   const std::string bulk = "$10\r\n0123456789\r\n";
   std::string said = talk.say({"MGET", "a", "b", "c", "d"});
@@ -199,7 +285,7 @@ TEST_CASE("pipeline: a client that takes no answers has few large values under w
   for (int i = 0; i < 2000; ++i) gets += command({i % 2 == 0 ? "GET" : "STRLEN", "k"});
   talk.session.on_bytes(gets);
   talk.answer_all();
-  CHECK(talk.node.submitted <= 6);
+  CHECK(talk.node.submitted < 1100);
   CHECK(talk.session.output().size() + talk.session.waiting_bytes() < 6'000'000);
   CHECK_FALSE(talk.session.overflowed());
 }
@@ -236,18 +322,26 @@ TEST_CASE("pipeline: a large MGET is read as fast as its client takes it") {
   CHECK((received + talk.session.output() == wanted + "+PONG\r\n"));
 }
 
-TEST_CASE(
-    "pipeline: a key that fails after an MGET has begun to be sent is an error in its place") {
-  Gather gather;
-  std::string out;
-  node::Reply missing = node::GetReply{};
-  node::Reply late = node::ErrorReply{node::ErrorReply::kTimeout, "late"};
-  gather.take(Rendering::kPartValue, missing, out, Protocol::kResp2);
-  gather.stream(4, out, Protocol::kResp2);
-  gather.take(Rendering::kPartValue, late, out, Protocol::kResp2);
-  gather.take(Rendering::kPartValue, missing, out, Protocol::kResp2);
-  gather.finish(Rendering::kEndValues, out, Protocol::kResp2);
-  CHECK(out == "*4\r\n$-1\r\n-TIMEOUT late\r\n-ERR not read\r\n-ERR not read\r\n");
+TEST_CASE("pipeline: an MGET that fails after it has begun to be sent ends the connection") {
+  SessionLimits limits{.pause_bytes = 1000};
+  SUBCASE("with all keys requested") {}
+  SUBCASE("with keys left") {
+    limits.pipeline_max = 1;
+  }
+  Talk talk(limits);
+  talk.node.refuse_transactions();
+  const std::string value(2000, 'v');
+  talk.node.store["a"].value = value;
+  talk.node.broken["b"] = {node::ErrorReply::kTimeout, "late"};
+  std::string said = talk.say("MGET a b c\r\nPING\r\nSET d 1\r\n");
+  for (int i = 0; i < 3; ++i) {
+    talk.session.resume();
+    said += talk.say("PING\r\n");
+  }
+  CHECK(said == "*3\r\n$2000\r\n" + value + "\r\n");
+  CHECK(talk.session.closing());
+  CHECK_FALSE(talk.node.store.contains("d"));
+  CHECK(talk.budget.running == 0);
 }
 
 TEST_CASE("pipeline: answers that wait for their turn count as unsent") {
@@ -303,6 +397,8 @@ TEST_CASE(
     RC_ASSERT(calm.node.running.empty());
 
     Talk busy({.pipeline_max = *rc::gen::inRange<size_t>(1, 20)});
+    if (*rc::gen::arbitrary<bool>()) busy.node.refuse_transactions();
+    busy.node.chain_max = *rc::gen::inRange<size_t>(1, 8);
     std::string said;
     size_t sent = 0;
     while (sent < bytes.size() || !busy.node.running.empty()) {

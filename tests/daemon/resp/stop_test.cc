@@ -21,6 +21,10 @@ TEST_CASE("stop: commands that have begun run to their end, and no others do") {
 
 TEST_CASE("stop: a command with several keys is not left half done") {
   Talk talk({.pipeline_max = 2});
+  SUBCASE("at one moment") {}
+  SUBCASE("key by key") {
+    talk.node.refuse_transactions();
+  }
   talk.session.on_bytes(command({"MSET", "a", "1", "b", "2", "c", "3"}) + "SET d 4\r\n");
   talk.session.stop();
   talk.answer_all();
@@ -56,23 +60,59 @@ TEST_CASE("stop: a login that has begun is answered") {
 
 TEST_CASE("stop: a command that hangs does not keep back the answers behind it") {
   Talk talk;
-  talk.session.on_bytes("INCR slow\r\nINCR slow\r\nINCR k\r\n");
+  talk.session.on_bytes("INCR slow\r\nINCR k\r\nRENAME k j\r\n");
   talk.answer(1);
   talk.session.give_up();
-  CHECK(talk.take() == std::string(kUnknown) + "-UNAVAILABLE this daemon is stopping\r\n:1\r\n");
+  CHECK(talk.take() == std::string(kUnknown) + ":1\r\n-UNAVAILABLE this daemon is stopping\r\n");
   CHECK(talk.session.closing());
   talk.answer_all();
   CHECK(talk.take().empty());
-  CHECK(talk.node.store["slow"].value == "1");
+  CHECK(talk.node.store["k"].value == "1");
 }
 
 TEST_CASE("stop: a command whose keys were not all begun has an unknown outcome") {
   Talk talk({.pipeline_max = 1});
+  talk.node.refuse_transactions();
   talk.session.on_bytes(command({"MSET", "a", "1", "b", "2"}));
   talk.answer(0);
+  SUBCASE("none was") {}
+  SUBCASE("one was") {
+    talk.session.resume();
+    talk.answer(0);
+  }
   talk.session.give_up();
   CHECK(talk.take() == kUnknown);
   CHECK(talk.session.closing());
+}
+
+TEST_CASE("stop: a command on several keys at one moment gets one answer") {
+  Talk talk;
+  std::string wanted(kUnknown);
+  SUBCASE("it runs") {
+    talk.session.on_bytes("MSET a 1 b 2\r\nPING\r\n");
+  }
+  SUBCASE("it waits") {
+    talk.session.on_bytes("GET a\r\nMSET a 1 b 2\r\n");
+    wanted += "-UNAVAILABLE this daemon is stopping\r\n";
+  }
+  SUBCASE("it has just been answered") {
+    talk.session.on_bytes("MSET a 1 b 2\r\nPING\r\n");
+    talk.answer(0);
+    wanted = "+OK\r\n";
+  }
+  talk.session.stop();
+  talk.session.give_up();
+  CHECK(talk.say("") == wanted);
+  CHECK(talk.session.closing());
+}
+
+TEST_CASE("stop: a request that was returned has not happened") {
+  Talk talk;
+  talk.node.chain_max = 1;
+  talk.session.on_bytes("INCR a\r\nINCR b\r\n");
+  talk.answer(1);
+  talk.session.give_up();
+  CHECK(talk.take() == std::string(kUnknown) + "-UNAVAILABLE this daemon is stopping\r\n");
 }
 
 }  // namespace torc::resp::stop_test

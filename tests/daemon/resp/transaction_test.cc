@@ -1,4 +1,4 @@
-// MULTI, EXEC and WATCH: what is queued becomes one atomic request on one key, or nothing happens.
+// MULTI, EXEC and WATCH: what is queued becomes one request, or nothing happens.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -103,11 +103,11 @@ TEST_CASE(
   REQUIRE(talk.node.running.size() == 1);
   talk.answer(0);
   REQUIRE(talk.node.running.size() == 1);
-  CHECK_FALSE(talk.session.wants_bytes());
   std::string keys;
   for (const auto& key : std::get<node::TransactionRequest>(talk.node.running[0].request).keys)
     keys += key.name + (key.needs_value ? "+" : "-");
   CHECK(keys == "a+b-c-d-");
+  CHECK(talk.say("").ends_with("*4\r\n+OK\r\n$1\r\n1\r\n:1\r\n:0\r\n$-1\r\n"));
 }
 
 TEST_CASE("transaction: it has the highest level of its writes") {
@@ -196,7 +196,7 @@ TEST_CASE("transaction: commands without a key need no other") {
   const std::string half(Transaction::kBytesMax / 2, 'v');
   talk.say(command({"MULTI"}) + command({"ECHO", half}));
   talk.say({"ECHO", half});
-  CHECK(talk.say({"EXEC"}) == discarded(": its values have more than 16 MiB"));
+  CHECK(talk.say({"EXEC"}) == discarded(": its values have more than 64 MiB"));
 }
 
 TEST_CASE("transaction: an invalid option fails at EXEC, for its command alone") {
@@ -385,17 +385,29 @@ TEST_CASE("transaction: it has at most so many commands and bytes") {
   for (size_t i = 0; i < Transaction::kStepsMax; ++i) talk.say({"INCR", "k"});
   CHECK(talk.session.waiting_bytes() >= Transaction::kStepsMax * sizeof(pb::AtomicStep));
   CHECK(talk.say({"INCR", "k"}) == kQueued);
-  CHECK(talk.say({"EXEC"}) == discarded(": it has more than 4096 commands"));
+  CHECK(talk.say({"EXEC"}) == discarded(": it has more than 100000 commands"));
 
   talk.say({"MULTI"});
-  const std::string half(Transaction::kBytesMax / 2, 'v');
-  CHECK(talk.say({"SET", "k", half}) == kQueued);
-  CHECK(talk.session.waiting_bytes() >= half.size());
-  talk.say({"APPEND", "k", half});
+  const std::string quarter(Transaction::kBytesMax / 4, 'v');
+  for (int i = 0; i < 4; ++i) CHECK(talk.say({"SET", "k", quarter}) == kQueued);
+  CHECK(talk.session.waiting_bytes() >= Transaction::kBytesMax);
   talk.say({"APPEND", "k", "v"});
   CHECK(talk.session.waiting_bytes() < 1024);
-  CHECK(talk.say({"EXEC"}) == discarded(": its values have more than 16 MiB"));
+  CHECK(talk.say({"EXEC"}) == discarded(": its values have more than 64 MiB"));
   CHECK(talk.node.submitted == 0);
+}
+
+TEST_CASE("transaction: it takes 100,000 keys, and no more") {
+  Talk talk;
+  std::string commands = "MULTI\r\n";
+  for (int i = 0; i < 50'000; ++i)
+    commands += "MSET a" + std::to_string(i) + " v b" + std::to_string(i) + " v\r\n";
+  talk.say(commands);
+  CHECK(talk.say({"EXEC"}).size() == 8 + 50'000 * 5);
+  CHECK(talk.node.store.size() == 100'000);
+  CHECK(talk.budget.commands.held() == 0);
+  talk.say(commands + "GET c\r\n");
+  CHECK(talk.say({"EXEC"}) == discarded(": it has more than 100000 keys"));
 }
 
 }  // namespace torc::resp::transaction_test

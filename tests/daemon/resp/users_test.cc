@@ -176,7 +176,7 @@ TEST_CASE("users: every key of a command must be one of the user's") {
   CHECK(talk.say({"MSET", "app:1", "other", "app:2", "v"}) == "+OK\r\n");
   CHECK(talk.say({"MSET", "app:1", "v", "other", "v"}).starts_with("-NOPERM"));
   CHECK(talk.say({"DEL", "app:1", "other"}).starts_with("-NOPERM"));
-  CHECK(talk.node.submitted == before + 2);
+  CHECK(talk.node.submitted == before + 1);
 }
 
 TEST_CASE("users: SCAN and KEYS show the user's keys only") {

@@ -35,6 +35,14 @@ struct Owner : Promises {
   Verdict verdict(const storage::Version& ballot, KeyId key = kKey) {
     return answer(ballot, key).verdict;
   }
+  Verdict hold(const storage::Version& ballot) {
+    return ask(kKey, ballot, false, now, now + kLease, true).verdict;
+  }
+  Verdict reading() const { return read(kKey, now).verdict; }
+  void store(int64_t ms, KeyId key = kKey) {
+    begin_store(key, hlc_at(ms));
+    end_store(key, hlc_at(ms));
+  }
   void release(const storage::Version& ballot, KeyId key = kKey) { lock_until(key, ballot, {}); }
 
   Instant now{std::chrono::hours(1)};
@@ -149,6 +157,72 @@ TEST_CASE("promises: with more keys than slots no promise ever falls") {
     }
   }
   CHECK(granted > 1000);
+}
+
+TEST_CASE("promises: a hold stops reads until its record is on the disk, and a lock does not") {
+  Owner owner;
+  owner.answer(ballot_at(4));
+  CHECK(owner.reading() == Verdict::kGranted);
+  CHECK(owner.hold(ballot_at(5)) == Verdict::kHeld);  // it waits for no lock
+  owner.release(ballot_at(4));
+  REQUIRE(owner.hold(ballot_at(5)) == Verdict::kGranted);
+  CHECK(owner.has_holds());
+  CHECK(owner.reading() == Verdict::kWaits);
+  CHECK(owner.read(kKey, owner.now).until == owner.now + kLease);
+  owner.begin_store(kKey, hlc_at(5));
+  CHECK(owner.read(kKey, owner.now).until == kNever);
+  owner.end_store(kKey, hlc_at(5));
+  CHECK(owner.reading() == Verdict::kGranted);
+  CHECK_FALSE(owner.has_holds());
+}
+
+TEST_CASE("promises: a hold outlasts its lock") {
+  Owner owner;
+  owner.hold(ballot_at(5));
+  owner.now += kLease;
+  owner.sweep(owner.now);
+  owner.end_hold(kKey, ballot_at(5, 2));
+  owner.store(4);
+  CHECK(owner.reading() == Verdict::kHeld);
+  CHECK(owner.hold(ballot_at(6)) == Verdict::kHeld);
+  SUBCASE("until a higher ballot has stored") {
+    CHECK(owner.answer(ballot_at(6)).meets_hold);
+    owner.store(6);
+  }
+  SUBCASE("until it is ended") {
+    owner.end_hold(kKey, ballot_at(5));
+  }
+  SUBCASE("until no request can be that old") {
+    owner.sweep(owner.now + std::chrono::minutes(1));
+  }
+  CHECK(owner.reading() == Verdict::kGranted);
+  CHECK_FALSE(owner.has_holds());
+  CHECK(owner.is_idle());
+}
+
+TEST_CASE("promises: a key is steady unless it was written since, or is about to be") {
+  Owner owner;
+  owner.store(1);
+  const uint64_t count = owner.writes();
+  owner.store(2, kKey + 1);
+  CHECK(owner.is_steady(kKey, count));
+  SUBCASE("written") {
+    owner.store(3);
+  }
+  SUBCASE("written, and its slot has gone to another key") {
+    owner.store(3);
+    owner.store(4, kKey + 16);
+  }
+  SUBCASE("on its way to the disk") {
+    owner.begin_store(kKey, hlc_at(3));
+  }
+  SUBCASE("held") {
+    owner.hold(ballot_at(3));
+  }
+  SUBCASE("a restart has lost what was written") {
+    owner.raise_floor(hlc_at(3));
+  }
+  CHECK_FALSE(owner.is_steady(kKey, count));
 }
 
 }  // namespace

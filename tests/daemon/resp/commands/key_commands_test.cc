@@ -62,9 +62,9 @@ TEST_CASE("keys: a key that is named many times is written once, read once, and 
   CHECK(talk.node.submitted == 1);
   CHECK(talk.node.store["k"].value == "3");
   CHECK(talk.say({"DEL", "k", "j", "k", "k"}) == ":1\r\n");
-  CHECK(talk.node.submitted == 3);
+  CHECK(talk.node.submitted == 2);
   CHECK(talk.say({"MGET", "k", "k"}) == "*2\r\n$-1\r\n$-1\r\n");
-  CHECK(talk.node.submitted == 4);
+  CHECK(talk.node.submitted == 3);
 }
 
 TEST_CASE("keys: of a command over very many keys some are looked at, at a time") {
@@ -82,6 +82,10 @@ TEST_CASE("keys: of a command over very many keys some are looked at, at a time"
 TEST_CASE("keys: one key's error is the answer of a command over many") {
   Talk talk;
   talk.node.broken["b"] = {node::ErrorReply::kUnavailable, "n2 and n3 are away"};
+  SUBCASE("at one moment") {}
+  SUBCASE("key by key") {
+    talk.node.refuse_transactions();
+  }
   const std::string error = "-UNAVAILABLE n2 and n3 are away\r\n";
   CHECK(talk.say({"MGET", "a", "b", "c"}) == error);
   CHECK(talk.say({"MSET", "a", "1", "b", "2"}) == error);
@@ -175,7 +179,7 @@ TEST_CASE("keys: levels hold for the connection, or for one request") {
         "*4\r\n$4\r\nread\r\n$6\r\nquorum\r\n$5\r\nwrite\r\n"
         "$6\r\nquorum\r\n");
   CHECK(talk.say({"TORC.CONSISTENCY", "READ", "one", "WRITE", "2"}) == "+OK\r\n");
-  talk.session.on_bytes(command({"GET", "k"}) + command({"SET", "j", "v"}) +
+  talk.session.on_bytes(command({"SET", "j", "v"}) + command({"GET", "k"}) +
                         command({"TORC.GET", "a", "LEVEL", "all"}) +
                         command({"TORC.SET", "b", "v", "LEVEL", "quorum"}) +
                         command({"TORC.DEL", "c"}));
@@ -186,14 +190,14 @@ TEST_CASE("keys: levels hold for the connection, or for one request") {
   const auto write_level = [&](size_t i) {
     return std::get<node::PutRequest>(talk.node.running[i].request).level;
   };
-  CHECK(read_kind(0) == node::Level::kOne);
-  CHECK(write_level(1).kind == node::Level::kCount);
-  CHECK(write_level(1).count == 2);
+  CHECK(read_kind(1) == node::Level::kOne);
+  CHECK(write_level(0).kind == node::Level::kCount);
+  CHECK(write_level(0).count == 2);
   CHECK(read_kind(2) == node::Level::kAll);
   CHECK(write_level(3).kind == node::Level::kQuorum);
   CHECK(write_level(4).count == 2);
   talk.answer_all();
-  CHECK(talk.take() == "$-1\r\n+OK\r\n$-1\r\n+OK\r\n:0\r\n");
+  CHECK(talk.take() == "+OK\r\n$-1\r\n$-1\r\n+OK\r\n:0\r\n");
 
   CHECK(talk.say({"RESET"}) == "+RESET\r\n");
   talk.session.on_bytes(command({"GET", "k"}));
@@ -214,7 +218,8 @@ TEST_CASE("keys: the level linear takes the same requests as any other") {
   CHECK(talk.say({"TORC.CONSISTENCY"}).ends_with("$6\r\nlinear\r\n"));
   talk.session.on_bytes(command({"SET", "a", "1"}) + command({"GET", "b"}));
   CHECK(std::holds_alternative<node::PutRequest>(talk.node.running.at(0).request));
-  CHECK(std::holds_alternative<node::GetRequest>(talk.node.running.at(1).request));
+  talk.answer(0);
+  CHECK(std::holds_alternative<node::GetRequest>(talk.node.running.at(0).request));
 }
 
 TEST_CASE("keys: one read tells a value and its expiry") {

@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -50,15 +51,29 @@ class Daemon : public CommandSink {
 
   void on_command(node::RequestId id, node::Request&& request) override {
     if (on_each_command) on_each_command();
-    if (auto* put = std::get_if<node::PutRequest>(&request)) {
+    const node::Chain* const chain = node::chain_of(request);
+    const bool has_next = chain != nullptr && chain->has_next;
+    const uint32_t connection = node::connection_of(id);
+    if (cut_.contains(connection)) {
+      if (!has_next) cut_.erase(connection);
+      answers_.emplace_back(
+          id, node::ReturnedReply{std::make_shared<node::Request>(std::move(request))});
+    } else if (std::holds_alternative<node::TransactionRequest>(request)) {
+      answers_.emplace_back(id, node::ErrorReply{node::ErrorReply::kTooBig, "go key by key"});
+    } else if (auto* put = std::get_if<node::PutRequest>(&request)) {
       values_[put->key] = put->value;
       answers_.emplace_back(id, node::PutReply{});
     } else if (const auto* get = std::get_if<node::GetRequest>(&request)) {
+      if (get->key == "broken") {
+        answers_.emplace_back(id, node::ErrorReply{node::ErrorReply::kTimeout, "late"});
+        return;
+      }
       node::GetReply reply;
       const auto at = values_.find(get->key);
       reply.found = at != values_.end();
       if (reply.found && at->second.size() > get->bytes_max) {
         answers_.emplace_back(id, node::LargeReply{at->second.size()});
+        if (has_next) cut_.insert(connection);
         return;
       }
       if (reply.found) reply.record = at->second;
@@ -109,6 +124,7 @@ class Daemon : public CommandSink {
   uv_loop_t loop_{};
   ReadBuffer buffer_;
   std::map<std::string, std::string> values_;
+  std::set<uint32_t> cut_;  // the rest of their chains is returned
   std::vector<uint32_t> subscribers_;
   std::vector<std::pair<node::RequestId, node::Reply>> answers_;
 };

@@ -45,6 +45,7 @@ TEST_CASE("client server: while many requests run, each pipeline gets only one m
   Client first(daemon);
   Client second(daemon);
   first.write(commands);
+  REQUIRE(daemon.run_until([&] { return daemon.waiting() >= 100; }));
   std::string many = "MSET";
   for (int i = 0; i < 500; ++i) many += " " + std::to_string(i) + " v";
   second.write(many + "\r\n");
@@ -76,6 +77,19 @@ TEST_CASE("client server: large MGETs that do not fit together are sent while th
     REQUIRE(daemon.run_until([&] { return client->closed; }));
     CHECK((client->received == answer));
   }
+}
+
+TEST_CASE("client server: an MGET that fails half-way closes the connection behind its values") {
+  Daemon daemon(each_way());
+  const std::string value(2 << 20, 'v');
+  daemon.store("large", value);
+  for (const int more_keys : {1, 5000}) {
+    Client client(daemon);
+    client.write("MGET large broken" + times(more_keys, " k") + "\r\nPING\r\n");
+    REQUIRE(daemon.run_until([&] { return client.closed; }));
+    CHECK((client.received == "*" + std::to_string(2 + more_keys) + "\r\n" + bulk(value)));
+  }
+  CHECK(daemon.run_until([&] { return daemon.server->stats().connected == 0; }));
 }
 
 }  // namespace

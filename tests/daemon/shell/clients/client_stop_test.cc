@@ -46,4 +46,16 @@ TEST_CASE("client stop: a request that the Node never answers gets an error") {
   CHECK(client.received == "-TIMEOUT outcome unknown: this daemon is stopping\r\n");
 }
 
+TEST_CASE("client stop: a command on several keys goes on key by key, and is the last") {
+  Daemon daemon;
+  Client client(daemon);
+  daemon.answering = false;
+  client.write("MSET a 1 b 2\r\nPING\r\n");
+  REQUIRE(daemon.run_until([&] { return daemon.waiting() == 1; }));
+  daemon.server->stop(ClientStop::kFinish);
+  daemon.answering = true;
+  REQUIRE(daemon.run_until([&] { return client.closed; }));
+  CHECK(client.received == "+OK\r\n");
+}
+
 }  // namespace torc::shell::client_stop_test
