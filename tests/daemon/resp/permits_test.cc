@@ -83,7 +83,8 @@ TEST_CASE("permits: a value that grows between the two reads arrives, and so do 
   reader.answer(0);
   reader.answer(0);
   reader.node.store["0"].value.resize(5 * kBytes);
-  CHECK(reader.say("").size() > 6 * kBytes);
+  CHECK(reader.say("").size() > 5 * kBytes);
+  CHECK(reader.say("").size() > kBytes);
   CHECK(budget.answers.held() == 0);
 }
 

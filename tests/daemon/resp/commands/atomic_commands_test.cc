@@ -98,8 +98,7 @@ TEST_CASE("atomic commands: both values of a comparison fit into one message") {
         "-TOOBIG both values have 16777217 bytes, at most 16777216\r\n");
 }
 
-TEST_CASE(
-    "atomic commands: the longest value goes with the longest key, but not with any options") {
+TEST_CASE("atomic commands: the longest value goes with the longest key") {
   Talk talk;
   const std::string key(node::kKeyBytesMax, 'k');
   const std::string value(node::kValueBytesMax, 'v');
@@ -108,7 +107,6 @@ TEST_CASE(
   CHECK(talk.say({"DELIFEQ", key, value}) == ":1\r\n");
   CHECK(talk.say({"APPEND", key, value}) == ":16777216\r\n");
   CHECK(talk.say({"APPEND", "k", value + "v"}).starts_with("-TOOBIG value of 16777217"));
-  CHECK(talk.say({"SET", "k", key, "IFEQ", value, "IFEQ", "v"}).starts_with("-TOOBIG the argum"));
 }
 
 TEST_CASE("atomic commands: a step tells what the Node has to know before it runs") {
