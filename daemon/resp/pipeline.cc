@@ -244,7 +244,10 @@ void Pipeline::on_reply(node::RequestId id, node::Reply&& reply) {
     if (running.rendering == Rendering::kCall && large->bytes > node::kQuickWorkMax)
       leave_call_to_node(sequence);
   } else if (const auto* const returned = std::get_if<node::ReturnedReply>(&reply)) {
-    entry(sequence + running.sharers).content = std::move(*returned->request);
+    // The Node's copy may have grown by the text of a script.
+    auto& content = entry(sequence + running.sharers).content;
+    if (std::holds_alternative<std::monostate>(content)) content = std::move(*returned->request);
+    node::chain_of(std::get<node::Request>(content))->is_counted = true;
     has_put_back_ = true;
     put_back(sequence);
   } else {

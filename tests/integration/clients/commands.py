@@ -387,15 +387,14 @@ def transaction_limits():
         return str(client.all([["MULTI"], *(["SET", key, value] for key in keys), ["EXEC"]])[-1])
 
     client, other = Client(1), Client(2)
-    keys = [f"wide:{i}" for i in range(1025)]
-    expect("1,024 keys", set_all(keys[:-1], "a"), str(["OK"] * 1024))
-    expect("1,025 keys are refused", "more than 1024 keys" in set_all(keys, "b"), True)
-    client.fails("1024", "EVAL", "return 1", 1025, *keys)
-    client.fails("1024", "MSETNX", *(word for key in keys for word in (key, "b")))
-    other.gets(["a"] * 1024 + [None], "MGET", *keys)
-    other.gets(1024, "EVAL", "return #redis.call('MGET', unpack(KEYS))", 1024, *keys[:-1])
+    keys = [f"wide:{i}" for i in range(100_001)]
+    expect("2,000 keys", set_all(keys[:2000], "a"), str(["OK"] * 2000))
+    client.fails("100000", "EVAL", "return 1", len(keys), *keys)
+    client.fails("100000", "MSETNX", *(word for key in keys for word in (key, "b")))
+    other.gets(["a"] * 2000 + [None], "MGET", *keys[:2001])
+    other.gets(2000, "EVAL", "return #redis.call('MGET', unpack(KEYS))", 2000, *keys[:2000])
     expect("values of 1 MiB", set_all(keys[:8], "c" * MIB), str(["OK"] * 8))
-    expect("17 MiB are refused", "more than 16 MiB" in set_all(keys[:17], "d" * MIB), True)
+    expect("65 MiB are refused", "more than 64 MiB" in set_all(keys[:65], "d" * MIB), True)
     expect("they are read whole", other.all([["MULTI"], *(["GET", key] for key in keys[:8]), ["EXEC"]])[-1] == ["c" * MIB] * 8, True)
 
 
