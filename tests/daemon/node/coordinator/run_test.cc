@@ -46,6 +46,7 @@ pb::AtomicCommand& steps_of(Command& command) {
 struct Attempted {
   explicit Attempted(const RecordView& record = {}) : base{storage::encode(record)} {
     base.bytes = base.record.size();
+    facts.writer = kBallot.node;
   }
 
   Need run(const std::vector<Command>& commands) {
@@ -148,7 +149,7 @@ TEST_CASE("run: the head of a record is enough only to replace its value") {
 TEST_CASE("run: long work needs another thread, and large answers end the run early") {
   const std::string large(1 << 20, 'v');
   Attempted key({.version = kBefore, .value = large});
-  CHECK(key.run({call({"APPEND", "k", "w"})}) == Need::kThread);
+  CHECK(key.run({call({"APPEND", "k", large})}) == Need::kThread);
   key.facts.may_take_long = true;
   CHECK(key.run({get(), call({"APPEND", "k", "w"})}) == Need::kNothing);
   CHECK(key.done.outcomes.size() == 2);
