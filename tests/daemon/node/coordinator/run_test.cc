@@ -46,6 +46,7 @@ pb::AtomicCommand& steps_of(Command& command) {
 struct Attempted {
   explicit Attempted(const RecordView& record = {}) : base{storage::encode(record)} {
     base.bytes = base.record.size();
+    facts.writer = kBallot.node;
   }
 
   Need run(const std::vector<Command>& commands) {
