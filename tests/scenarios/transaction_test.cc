@@ -216,6 +216,19 @@ TEST_CASE("transactions: the simulator notices each of the other rules missing")
   }
 }
 
+TEST_CASE("transactions: a large read under a lock does not pass the read before it") {
+  TransactionStory story;
+  REQUIRE(story.set(1, "b", std::string(150, 'o')) == "OK");
+  story.commit_and_die(story.set_both("new"));
+  std::optional<bool> is_final;
+  node::GetRequest first{.key = "a", .level = {}, .bytes_max = 1000, .chain = {.has_next = true}};
+  story.submit(1, first, [](const node::Reply*) {});
+  story.submit(1, node::GetRequest{.key = "b", .level = {}, .bytes_max = 150},
+               [&](const node::Reply* reply) { is_final = node::is_final(*reply); });
+  story.run_for(seconds(3));
+  CHECK(is_final == false);
+}
+
 TEST_CASE("append history: what no serial order explains is found") {
   AppendHistory history;
   const auto whole = [&](const std::vector<AppendHistory::Step>& steps) {

@@ -28,6 +28,21 @@ std::vector<size_t> left_by_sorting(const std::vector<std::vector<size_t>>& edge
   return left;
 }
 
+// Each of these nodes has another of them before it.
+std::vector<size_t> cycle_among(const std::vector<size_t>& nodes,
+                                const std::vector<std::vector<size_t>>& edges) {
+  std::vector<size_t> before(edges.size(), SIZE_MAX);
+  for (const size_t from : nodes) {
+    for (const size_t to : edges[from]) before[to] = std::min(before[to], from);
+  }
+  size_t first = nodes.front();
+  for (size_t step = 0; step < nodes.size(); ++step) first = before[first];
+  std::vector<size_t> cycle{first};
+  while (before[cycle.back()] != first) cycle.push_back(before[cycle.back()]);
+  std::ranges::reverse(cycle);
+  return cycle;
+}
+
 }  // namespace
 
 size_t AppendHistory::begin(std::vector<Step> steps) {
@@ -49,8 +64,12 @@ std::string AppendHistory::check() const {
   add_real_time(edges);
   for (const auto& [first, second] : orders_) edges[first].push_back(second);
   const std::vector<size_t> left = left_by_sorting(edges);
-  return left.empty() ? ""
-                      : "no serial order explains " + describe(left.front()) + ", or one near it";
+  if (left.empty()) return {};
+  std::string text = "no serial order explains this cycle:";
+  for (const size_t id : cycle_among(left, edges)) {
+    if (id < transactions_.size()) text += "\n  " + describe(id);
+  }
+  return text;
 }
 
 AppendHistory::Lists AppendHistory::longest_reads() const {

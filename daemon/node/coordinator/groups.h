@@ -48,7 +48,9 @@ class ReadGroup {
  private:
   void judge(Outcome& outcome) {
     ++next_;
-    if (is_closed_ && !outcome.is_large()) outcome = {.way = Outcome::Way::kReturned};
+    // Its size is of use to the session. With a lock it would go on by itself.
+    if (is_closed_ && (!outcome.is_large() || !outcome.lock.empty()))
+      outcome = {.way = Outcome::Way::kReturned};
     is_closed_ |= !outcome.is_steady || outcome.is_obstructed();
   }
 
