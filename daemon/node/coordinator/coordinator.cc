@@ -51,8 +51,9 @@ bool Coordinator::admit(Command& command) {
     }
   }
   auto refusal = refusal_of(command);
-  if (refusal) runtime_.answer(command.id, *std::move(refusal));
-  return !refusal.has_value();
+  if (!refusal) return true;
+  runtime_.answer(command.id, *std::move(refusal));
+  return false;
 }
 
 Mode Coordinator::mode_of(const Command& command) const {

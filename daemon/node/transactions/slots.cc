@@ -43,7 +43,7 @@ PutRequest staging_request(std::string key, std::optional<std::string> value) {
 }
 
 void unlock_as_decided(Runtime& runtime, const std::string& lock, pb::Decision::Key key,
-                       std::function<void(bool)> then) {
+                       const std::function<void(bool)>& then) {
   if (key.has_written() && !key.staged_at().empty()) {
     GetRequest read{std::move(*key.mutable_staged_at()), {}};
     key.clear_staged_at();

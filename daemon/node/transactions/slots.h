@@ -34,7 +34,7 @@ PutRequest staging_request(std::string key, std::optional<std::string> value);
 // In place of the coordinator: unlocks a key as the decision has it. `then` is told whether the
 // lock is gone.
 void unlock_as_decided(Runtime& runtime, const std::string& lock, pb::Decision::Key key,
-                       std::function<void(bool)> then);
+                       const std::function<void(bool)>& then);
 
 class Slots {
  public:

@@ -59,7 +59,7 @@ std::optional<ErrorReply> ReadBytes::add(size_t bytes) {
   return ErrorReply{ErrorReply::kUnavailable, "other transactions hold too many large values"};
 }
 
-void run_steps(TransactionServices& services, StepsRun run, Instant until, StepsThen then) {
+void run_steps(TransactionServices& services, StepsRun run, Instant until, const StepsThen& then) {
   const std::optional<uint64_t> now_ms = services.expiry.now_ms();
   const std::optional<uint64_t> begin_ms = services.expiry.begin_ms();
   Keyspace blank{.now_ms = now_ms.value_or(0),

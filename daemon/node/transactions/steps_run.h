@@ -57,6 +57,6 @@ ErrorReply too_large_error(const std::string& verb);
 
 // `then` may be called at once. After an error nothing may be stored.
 using StepsThen = std::function<void(std::expected<StepsRun, ErrorReply>)>;
-void run_steps(TransactionServices& services, StepsRun run, Instant until, StepsThen then);
+void run_steps(TransactionServices& services, StepsRun run, Instant until, const StepsThen& then);
 
 }  // namespace torc::node
