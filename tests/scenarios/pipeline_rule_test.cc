@@ -23,7 +23,7 @@ void check_needed(Rule rule, const std::string& with, const std::string& without
     WriteStory story(has_rule ? RuleSet() : RuleSet::all_but(rule));
     std::string heard;
     for (const std::string& answer : std::vector<std::string>(tell(story)))
-      heard += (heard.empty() ? "" : ", ") + answer.substr(0, answer.find(" "));
+      heard += (heard.empty() ? "" : ", ") + answer.substr(0, answer.find(' '));
     CHECK(heard == (has_rule ? with : without));
   }
 }
