@@ -1,4 +1,4 @@
-file(GLOB sources CONFIGURE_DEPENDS *.cc)
+file(GLOB sources CONFIGURE_DEPENDS *.cc tree/*.cc)
 torc_protobuf(torc_storage_proto PROTOS record.proto)
 torc_library(torc_storage SOURCES ${sources} LINK torc_storage_proto PkgConfig::XXHASH)
 

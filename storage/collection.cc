@@ -8,6 +8,8 @@
 #include <cstring>
 #include <utility>
 
+#include "storage/tree/layout.h"
+#include "storage/tree/ordered_map.h"
 #include "storage/varint.h"
 
 namespace torc::storage {
@@ -39,6 +41,16 @@ bool is_sorted_set(const Elements& elements) {
     before = member;
   }
   return are_distinct(std::move(names));
+}
+
+std::vector<std::string> arguments_of(ValueType type, std::span<const tree::Entry> entries) {
+  std::vector<std::string> arguments;
+  for (const tree::Entry& entry : entries) {
+    if (type == ValueType::kSortedSet) arguments.push_back(score_text(tree::score_in(entry.value)));
+    if (type != ValueType::kList) arguments.emplace_back(tree::name_in(type, entry.key));
+    if (type == ValueType::kList || type == ValueType::kHash) arguments.emplace_back(entry.value);
+  }
+  return arguments;
 }
 
 }  // namespace
@@ -96,6 +108,35 @@ std::vector<std::string> arguments_for(ValueType type, std::string_view bytes) {
     }
   }
   return arguments;
+}
+
+Status walk_collection(ValueType type, std::string_view key, std::string_view bytes,
+                       PageSource& pages,
+                       const std::function<Status(std::vector<std::string> arguments)>& take) {
+  using Fault = tree::OrderedMap::Fault;
+  constexpr size_t kBatchElementsMax = 1024;
+  constexpr uint64_t kBatchBytesMax = 4 << 20;
+  if (!is_root(bytes)) {
+    if (!is_well_formed(type, bytes)) return {StatusCode::kCorruption, tree::kDamagedWords};
+    return take(arguments_for(type, bytes));
+  }
+  for (size_t begin = 0, count = kBatchElementsMax;;) {
+    tree::OrderedMap map(key, bytes, &pages);
+    const size_t size = type == ValueType::kSortedSet ? map.size() / 2 : map.size();
+    uint64_t bytes_left = count > 1 ? kBatchBytesMax : UINT64_MAX;
+    const auto entries = map.range(begin, std::min(begin + count, size), bytes_left);
+    if (map.fault() == Fault::kReadsTooMuch && count > 1) {
+      count /= 2;
+      continue;
+    }
+    if (map.fault() == Fault::kLacksPages)
+      return {StatusCode::kCorruption, "a page of the collection is missing"};
+    if (entries.empty()) return {StatusCode::kCorruption, tree::kDamagedWords};
+    begin += entries.size();
+    if (Status status = take(arguments_of(type, entries)); !status.ok() || begin == size)
+      return status;
+    count = std::min(2 * count, kBatchElementsMax);
+  }
 }
 
 CollectionWriter::CollectionWriter(size_t bytes) {

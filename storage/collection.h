@@ -1,5 +1,6 @@
-// The value of a hash, list, set or sorted set: the number of its elements in four bytes, lowest
-// first, and then each element behind its length (LEB128). There is at least one. Pure.
+// The value of a hash, list, set or sorted set. A large one is the root of a tree (tree/pages.h). A
+// small one is flat: the number of its elements in four bytes, lowest first, and then each element
+// behind its length (LEB128). There is at least one. Pure.
 //   hash        field, value, field, value ... in the order in which the fields came
 //   list        from left to right
 //   set         by length, and then by bytes, so that numbers stand in their order
@@ -10,6 +11,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -17,10 +19,11 @@
 #include <vector>
 
 #include "storage/record.h"
+#include "storage/tree/pages.h"
 
 namespace torc::storage {
 
-// Each write stores the whole collection anew.
+// Of a flat value. Only earlier formats have stored such large ones.
 constexpr size_t kCollectionBytesMax = 4 << 20;
 
 // As the command TYPE answers.
@@ -34,10 +37,16 @@ using Elements = std::vector<std::string_view>;
 std::optional<Elements> decode_collection(std::string_view bytes, size_t at_most = SIZE_MAX);
 // As its first bytes tell; 0 if there are none.
 size_t count_elements(std::string_view bytes);
-// Whether the commands of this type can have left these bytes.
+// Whether the commands of this type can have left this flat value; false for a root.
 bool is_well_formed(ValueType type, std::string_view bytes);
 // What HSET, RPUSH, SADD or ZADD take behind the key to make it. REQUIRES: it is well formed.
 std::vector<std::string> arguments_for(ValueType type, std::string_view bytes);
+// The same for a collection of any size, flat or not, in batches: of a flat one all, else up to
+// 1,024 elements or some 4 MiB. It ends at the first error, be it that of `take`. `pages` may drop
+// all pages whenever `take` is called; those on the way from the root are then asked for again.
+Status walk_collection(ValueType type, std::string_view key, std::string_view bytes,
+                       PageSource& pages,
+                       const std::function<Status(std::vector<std::string> arguments)>& take);
 
 class CollectionWriter {
  public:

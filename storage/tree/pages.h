@@ -33,6 +33,11 @@ class PageSource {
   virtual std::optional<std::string_view> find(std::string_view key, const PageId& id) = 0;
 };
 
+// So every page, and every root with a generation, is below 16 MiB.
+constexpr size_t kRootBytesMax = (16 << 20) - 1;
+constexpr size_t kElementBytesMax = (16 << 20) - 1024;  // a field counts with its value
+constexpr size_t kNameBytesMax = 4 << 20;               // of a field or a member
+
 // A root keeps the limits with which it was made.
 struct TreeLimits {
   size_t flat_bytes = 8 << 10;    // a larger collection becomes a root

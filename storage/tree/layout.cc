@@ -1,0 +1,185 @@
+#include "storage/tree/layout.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include <algorithm>
+#include <bit>
+#include <cmath>
+#include <vector>
+
+#include "storage/fixed_bytes.h"
+#include "storage/tree/ordered_map.h"
+
+namespace torc::storage::tree {
+namespace {
+
+constexpr size_t kHashBytes = 6;
+constexpr size_t kDigitBytes = 8;
+constexpr size_t kScoreKeyBytes = 1 + sizeof(double);
+constexpr uint64_t kHighestBit = uint64_t{1} << 63;
+
+void append_sorting(std::string& out, uint64_t number, size_t bytes) {
+  const uint64_t swapped = std::byteswap(number << (64 - 8 * bytes));
+  out.append(reinterpret_cast<const char*>(&swapped), bytes);
+}
+
+// Only damage makes a key shorter than its layout.
+std::string_view behind(std::string_view key, size_t bytes) {
+  return key.substr(std::min(bytes, key.size()));
+}
+
+uint64_t sorting_number(std::string_view key, size_t at, size_t bytes) {
+  uint64_t swapped = 0;
+  behind(key, at).copy(reinterpret_cast<char*>(&swapped), bytes);
+  return std::byteswap(swapped) >> (64 - 8 * bytes);
+}
+
+std::string_view name_prefix(ValueType type) {
+  return type == ValueType::kSortedSet ? "n" : "";
+}
+
+uint64_t sorting_form(double score) {
+  const auto bits = std::bit_cast<uint64_t>(score + 0.0);  // -0 sorts as 0
+  return (bits & kHighestBit) != 0 ? ~bits : bits | kHighestBit;
+}
+
+// The elements of a map, with their keys in one buffer.
+class MapBuilder {
+ public:
+  void add(std::string_view key, std::string_view value) {
+    keys_.append(key);
+    ends_.push_back(keys_.size());
+    elements_.push_back({.value = value});
+  }
+
+  // Nullopt if a key is there twice.
+  std::optional<std::string> root(const TreeLimits& limits) {
+    for (size_t i = 0, begin = 0; i < ends_.size(); begin = ends_[i++])
+      elements_[i].key = std::string_view(keys_).substr(begin, ends_[i] - begin);
+    if (!std::ranges::is_sorted(elements_, {}, &Entry::key))
+      std::ranges::sort(elements_, {}, &Entry::key);
+    if (std::ranges::adjacent_find(elements_, {}, &Entry::key) != elements_.end())
+      return std::nullopt;
+    return fresh_root(elements_, limits);
+  }
+
+ private:
+  std::string keys_;
+  std::vector<size_t> ends_;
+  std::vector<Entry> elements_;
+};
+
+}  // namespace
+
+std::string name_key(ValueType type, std::string_view name) {
+  return name_key_from(type, XXH3_64bits(name.data(), name.size()) % kNameHashEnd).append(name);
+}
+
+std::string name_key_from(ValueType type, uint64_t hash) {
+  std::string key(name_prefix(type));
+  append_sorting(key, hash, kHashBytes);
+  return key;
+}
+
+uint64_t hash_in(ValueType type, std::string_view key) {
+  return sorting_number(key, name_prefix(type).size(), kHashBytes);
+}
+
+std::string_view name_in(ValueType type, std::string_view key) {
+  return behind(key, name_prefix(type).size() + kHashBytes);
+}
+
+std::string score_key(const ScoredMember& member) {
+  std::string key = "s";
+  append_sorting(key, sorting_form(member.score), sizeof(double));
+  key.append(member.name);
+  return key;
+}
+
+std::string score_key_behind(double score) {
+  std::string key = "s";
+  append_sorting(key, sorting_form(score) + 1, sizeof(double));
+  return key;
+}
+
+ScoredMember member_in(std::string_view score_key) {
+  const uint64_t form = sorting_number(score_key, 1, sizeof(double));
+  const auto score = std::bit_cast<double>((form & kHighestBit) != 0 ? form ^ kHighestBit : ~form);
+  // A NaN, which only damage leaves, would break sorting.
+  return {std::isnan(score) ? 0 : score, behind(score_key, kScoreKeyBytes)};
+}
+
+std::string score_value(double score) {
+  std::string value;
+  append_fixed(value, std::bit_cast<uint64_t>(score));
+  return value;
+}
+
+double score_in(std::string_view value) {
+  return ScoredMember::of(value).value_or(ScoredMember()).score;
+}
+
+std::string position_beside(std::string_view key, int64_t distance) {
+  std::string position;
+  append_sorting(position, sorting_number(key, 0, kDigitBytes) + static_cast<uint64_t>(distance),
+                 kDigitBytes);
+  return position;
+}
+
+std::string position_between(std::string_view left, std::string_view right) {
+  // With a neighbour on one side only, a step leaves room for 2^31 more, and for 32 halvings.
+  constexpr uint64_t kStep = uint64_t{1} << 32;
+  std::string position;
+  for (size_t at = 0;; at += kDigitBytes) {
+    const bool has_low = at < left.size();
+    const bool has_high = at < right.size();
+    const uint64_t low = sorting_number(left, at, kDigitBytes);
+    const uint64_t high = has_high ? sorting_number(right, at, kDigitBytes) : UINT64_MAX;
+    if (const uint64_t half = (high - low) / 2; half > 0) {
+      const uint64_t step = has_low == has_high ? half : std::min(half, kStep);
+      append_sorting(position, has_low ? low + step : high - step, kDigitBytes);
+      return position;
+    }
+    append_sorting(position, low, kDigitBytes);
+    if (low != high) right = {};
+  }
+}
+
+uint64_t content_bytes(ValueType type, size_t size, uint64_t key_bytes, uint64_t value_bytes) {
+  if (type == ValueType::kList) return value_bytes;
+  if (type != ValueType::kSortedSet) return key_bytes - size * kHashBytes + value_bytes;
+  return (key_bytes - size / 2 * (1 + kHashBytes + kScoreKeyBytes)) / 2;
+}
+
+bool stays_flat(ValueType type, std::string_view flat, const TreeLimits& limits) {
+  // Redis keeps 128 fields in their order if they and their values have up to 64 bytes.
+  constexpr size_t kOrderedFieldsMax = 128;
+  const bool keeps_order =
+      type == ValueType::kHash && count_elements(flat) <= 2 * kOrderedFieldsMax;
+  return flat.size() <= (keeps_order ? limits.flat_bytes * 33 / 16 : limits.flat_bytes);
+}
+
+std::optional<std::string> root_of(ValueType type, std::string_view flat,
+                                   const TreeLimits& limits) {
+  const std::optional<Elements> elements = decode_collection(flat);
+  if (!elements || (type == ValueType::kHash && elements->size() % 2 != 0)) return std::nullopt;
+  const std::string middle = position_between({}, {});
+  MapBuilder map;
+  for (size_t i = 0; i < elements->size(); ++i) {
+    const std::string_view element = (*elements)[i];
+    if (type == ValueType::kList) {
+      map.add(position_beside(middle, static_cast<int64_t>(i)), element);
+    } else if (type != ValueType::kSortedSet) {
+      map.add(name_key(type, element), type == ValueType::kHash ? (*elements)[++i] : "");
+    } else if (const auto member = ScoredMember::of(element)) {
+      map.add(name_key(type, member->name), element.substr(0, sizeof member->score));
+      map.add(score_key(*member), {});
+    } else {
+      return std::nullopt;
+    }
+  }
+  return map.root(limits);
+}
+
+}  // namespace torc::storage::tree

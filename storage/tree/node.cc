@@ -1,0 +1,114 @@
+#include "storage/tree/node.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include "storage/fixed_bytes.h"
+#include "storage/tree/pages.h"
+#include "storage/varint.h"
+
+namespace torc::storage {
+namespace {
+
+// No flat value begins so, since it has at least one element.
+constexpr std::string_view kRootMark{"\0\0\0\0\1", 5};
+
+}  // namespace
+
+uint64_t page_checksum(std::string_view bytes) {
+  return XXH3_64bits(bytes.data(), bytes.size());
+}
+
+bool is_root(std::string_view collection) {
+  return collection.starts_with(kRootMark);
+}
+
+uint64_t generation_of(std::string_view collection) {
+  if (!is_root(collection)) return 0;
+  return FixedReader(collection.substr(kRootMark.size())).take<tree::RootHeader>().generation;
+}
+
+bool needs_checkpoint(std::string_view collection) {
+  if (!is_root(collection)) return false;
+  bool is_damaged = false;
+  const tree::Root root = tree::Root::parse(collection, is_damaged);
+  const tree::RootHeader& header = root.header;
+  const size_t bytes = header.generation == 0 ? collection.size() : root.node.entries.bytes();
+  return !is_damaged && bytes + header.displaced > header.buffer_bytes;
+}
+
+namespace tree {
+
+ChildLink ChildLink::parse(std::string_view value, bool& is_damaged) {
+  FixedReader reader(value);
+  const auto checksum = reader.take<uint64_t>();
+  value = reader.rest();
+  const auto number = take_varint(value);
+  const auto bytes = take_varint(value);
+  if (number && bytes) return {checksum, *number, *bytes};
+  is_damaged = true;
+  return {};
+}
+
+std::string ChildLink::encode() const {
+  std::string value;
+  append_fixed(value, checksum);
+  append_varint(value, number);
+  append_varint(value, bytes);
+  return value;
+}
+
+Node Node::parse(std::string_view bytes, bool& is_damaged) {
+  constexpr size_t kHeightMax = 64;
+  std::string_view rest = bytes;
+  Node node{.height = take_varint(rest).value_or(0)};
+  if (node.height > 0) node.children = {take_piece(rest).value_or(""), is_damaged};
+  node.head = bytes.substr(0, bytes.size() - rest.size());
+  node.entries = {rest, is_damaged};
+  is_damaged |= node.height > kHeightMax || (node.height > 0 && node.children.size() == 0);
+  return is_damaged ? Node() : node;
+}
+
+Node Node::parse(std::string_view bytes, size_t height, bool& is_damaged) {
+  const Node node = parse(bytes, is_damaged);
+  is_damaged |= node.height != height;
+  return is_damaged ? Node() : node;
+}
+
+size_t Node::child_for(std::string_view key) const {
+  const size_t at = children.lower_bound(key, 1, children.size());
+  return at < children.size() && children.key(at) == key ? at : at - 1;
+}
+
+void append_node(std::string& out, size_t height, std::span<const Entry> children,
+                 std::span<const Entry> entries) {
+  append_varint(out, height);
+  if (height > 0) {
+    std::string run;
+    append_run(run, children);
+    append_piece(out, run);
+  }
+  append_run(out, entries);
+}
+
+Root Root::parse(std::string_view bytes, bool& is_damaged) {
+  FixedReader reader(bytes);
+  is_damaged |= reader.take(kRootMark.size()) != kRootMark;
+  const auto header = reader.take<RootHeader>();
+  std::string_view rest = reader.rest();
+  const auto free_numbers = take_piece(rest);
+  const Node node = Node::parse(rest, is_damaged);
+  is_damaged |= !free_numbers || header.page_bytes == 0 ||
+                (header.generation == 0) != (node.height == 0) || node.count() > INT64_MAX / 2;
+  return is_damaged ? Root() : Root{header, *free_numbers, node};
+}
+
+std::string begin_root(const RootHeader& header, std::string_view free_numbers) {
+  std::string root(kRootMark);
+  append_fixed(root, header);
+  append_piece(root, free_numbers);
+  return root;
+}
+
+}  // namespace tree
+}  // namespace torc::storage

@@ -1,0 +1,306 @@
+#include "storage/tree/ordered_map.h"
+
+#include <algorithm>
+#include <cassert>
+#include <utility>
+
+namespace torc::storage::tree {
+namespace {
+
+// The entries of a run that fall into the keys of one subtree.
+struct Slice {
+  const SortedRun* run;
+  size_t begin;
+  size_t end;
+
+  size_t lower_bound(std::string_view key) const { return run->lower_bound(key, begin, end); }
+  uint64_t sum_before(size_t place) const { return run->sum(place) - run->sum(begin); }
+};
+using Slices = std::vector<Slice>;  // the newest first
+
+// Drops entries from the front of the slices, and with them up to `rank` elements, until the
+// element of that rank is among their first entries. Returns the rank that it then has.
+uint64_t skip_towards(Slices& slices, uint64_t rank) {
+  Slices open = slices;  // where it may be
+  std::vector<size_t> places(slices.size());
+  for (;;) {
+    const auto widest =
+        std::ranges::max_element(open, {}, [](const Slice& s) { return s.end - s.begin; });
+    if (widest->end - widest->begin < 2) break;
+    const size_t middle = widest->begin + (widest->end - widest->begin) / 2;
+    const std::string_view pivot = widest->run->key(middle);
+    uint64_t below = 0;
+    for (size_t i = 0; i < open.size(); ++i) {
+      places[i] = &open[i] == &*widest ? middle : open[i].lower_bound(pivot);
+      below += open[i].sum_before(places[i]);
+    }
+    const bool is_behind = below <= rank;
+    if (is_behind) rank -= below;
+    for (size_t i = 0; i < open.size(); ++i) (is_behind ? open[i].begin : open[i].end) = places[i];
+  }
+  for (size_t i = 0; i < slices.size(); ++i) slices[i].begin = open[i].begin;
+  return rank;
+}
+
+// Takes the lowest key off the slices, and returns its newest entry.
+std::optional<Entry> take_lowest(Slices& slices) {
+  std::erase_if(slices, [](const Slice& slice) { return slice.begin == slice.end; });
+  if (slices.empty()) return std::nullopt;
+  size_t lowest = 0;
+  std::string_view key = slices[0].run->key(slices[0].begin);
+  bool is_shadowing = false;
+  for (size_t i = 1; i < slices.size(); ++i) {
+    const std::string_view other = slices[i].run->key(slices[i].begin);
+    const int order = other.compare(key);
+    if (order <= 0) is_shadowing = order == 0;
+    if (order < 0) std::tie(lowest, key) = std::pair(i, other);
+  }
+  for (size_t i = lowest + 1; is_shadowing && i < slices.size(); ++i) {
+    if (slices[i].run->key(slices[i].begin) == key) ++slices[i].begin;
+  }
+  return (*slices[lowest].run)[slices[lowest].begin++];
+}
+
+}  // namespace
+
+// One call of range(). Ranks are those within a subtree, with the changes pending above it.
+class OrderedMap::RangeReader {
+ public:
+  RangeReader(OrderedMap& map, uint64_t& bytes_left) : map_(map), bytes_left_(bytes_left) {}
+
+  void read(const Node& node, Slices slices, uint64_t begin, uint64_t end, bool is_paid) {
+    slices.push_back({&node.entries, 0, node.entries.size()});
+    if (node.height == 0) return read_leaf(std::move(slices), begin, end);
+    std::vector<Part> parts = parts_of(node, std::move(slices), begin, end);
+    for (Part& part : parts) {
+      if (!is_paid && part.is_whole) pay(node, part.child);
+    }
+    for (Part& part : parts) {
+      if (map_.reads_too_much_ || map_.is_damaged_) return;
+      if (const std::optional<Node> child = map_.child(node, part.child)) {
+        read(*child, std::move(part.slices), part.begin, part.end, is_paid || part.is_whole);
+      } else {
+        is_complete = false;
+      }
+    }
+  }
+
+  std::vector<Entry> found;
+  bool is_complete = true;
+
+ private:
+  struct Part {
+    size_t child;
+    Slices slices;
+    uint64_t begin;
+    uint64_t end;
+    bool is_whole;
+  };
+
+  // The children that hold elements of the range.
+  static std::vector<Part> parts_of(const Node& node, Slices rest, uint64_t begin, uint64_t end) {
+    const SortedRun& children = node.children;
+    size_t first = 0;
+    uint64_t before = 0;
+    for (size_t behind = children.size(); behind - first > 1;) {
+      const size_t middle = first + (behind - first) / 2;
+      uint64_t below = children.sum(middle);
+      for (const Slice& slice : rest)
+        below += slice.sum_before(slice.lower_bound(children.key(middle)));
+      (below <= begin ? first : behind) = middle;
+      if (below <= begin) before = below;
+    }
+    for (Slice& slice : rest) {
+      if (first > 0) slice.begin = slice.lower_bound(children.key(first));
+    }
+    std::vector<Part> parts;
+    for (size_t i = first; i < children.size() && before < end; ++i) {
+      Slices slices;
+      slices.reserve(rest.size() + 1);
+      uint64_t count = children.sum(i + 1) - children.sum(i);
+      for (Slice& slice : rest) {
+        const size_t cut =
+            i + 1 < children.size() ? slice.lower_bound(children.key(i + 1)) : slice.end;
+        count += slice.sum_before(cut);
+        if (cut > slice.begin) slices.push_back({slice.run, slice.begin, cut});
+        slice.begin = cut;
+      }
+      const uint64_t from = std::max(begin, before) - before;
+      const uint64_t to = std::min(end - before, count);
+      if (from < to) parts.push_back({i, std::move(slices), from, to, to - from == count});
+      before += count;
+    }
+    return parts;
+  }
+
+  void pay(const Node& node, size_t child) {
+    const uint64_t bytes = ChildLink::parse(node.children[child].value, map_.is_damaged_).bytes;
+    map_.reads_too_much_ |= bytes > bytes_left_;
+    bytes_left_ -= std::min(bytes, bytes_left_);
+  }
+
+  void read_leaf(Slices slices, uint64_t begin, uint64_t end) {
+    if (!is_complete) return;
+    uint64_t skipped = skip_towards(slices, begin);
+    for (uint64_t wanted = end - begin; wanted > 0;) {
+      const std::optional<Entry> entry = take_lowest(slices);
+      if (!entry) {
+        map_.is_damaged_ = true;
+        return;
+      }
+      if (entry->count == kErases) continue;
+      if (skipped == 0) found.push_back({entry->key, entry->value});
+      --(skipped > 0 ? skipped : wanted);
+    }
+  }
+
+  OrderedMap& map_;
+  uint64_t& bytes_left_;
+};
+
+std::string fresh_root(std::span<const Entry> elements, const TreeLimits& limits) {
+  RootHeader header{.page_bytes = static_cast<uint32_t>(limits.page_bytes),
+                    .buffer_bytes = static_cast<uint32_t>(limits.buffer_bytes)};
+  for (const Entry& element : elements) {
+    header.key_bytes += element.key.size();
+    header.value_bytes += element.value.size();
+  }
+  std::string root = begin_root(header, {});
+  append_node(root, 0, {}, elements);
+  return root;
+}
+
+OrderedMap::OrderedMap(std::string_view key, std::string_view root, PageSource* pages)
+    : key_(key),
+      pages_(pages),
+      root_(Root::parse(root, is_damaged_)),
+      changed_header_(root_.header) {}
+
+OrderedMap::Fault OrderedMap::fault() const {
+  if (is_damaged_) return Fault::kDamaged;
+  if (reads_too_much_) return Fault::kReadsTooMuch;
+  return lacks_pages_ ? Fault::kLacksPages : Fault::kNone;
+}
+
+uint64_t OrderedMap::page_bytes() {
+  uint64_t bytes = 0;
+  for (size_t i = 0; i < root_.node.children.size(); ++i)
+    bytes += ChildLink::parse(root_.node.children[i].value, is_damaged_).bytes;
+  return bytes;
+}
+
+std::optional<Node> OrderedMap::child(const Node& parent, size_t i) {
+  const ChildLink link = ChildLink::parse(parent.children[i].value, is_damaged_);
+  if (is_damaged_) return std::nullopt;
+  const PageId id{root_.header.generation, link.number, link.checksum};
+  const auto page = pages_ != nullptr ? pages_->find(key_, id) : std::nullopt;
+  if (page) return Node::parse(*page, parent.height - 1, is_damaged_);
+  lacks_pages_ = true;
+  return std::nullopt;
+}
+
+std::optional<std::string_view> OrderedMap::find(std::string_view key) {
+  for (std::optional<Node> node = root_.node; node; node = child(*node, node->child_for(key))) {
+    if (const size_t at = node->entries.lower_bound(key); at < node->entries.size()) {
+      const Entry entry = node->entries[at];
+      if (entry.key == key)
+        return entry.count == kErases ? std::nullopt : std::optional(entry.value);
+    }
+    if (node->height == 0) break;
+  }
+  return std::nullopt;
+}
+
+size_t OrderedMap::rank(std::string_view key) {
+  uint64_t below = 0;
+  for (std::optional<Node> node = root_.node; node;) {
+    below += node->entries.sum(node->entries.lower_bound(key));
+    if (node->height == 0) {
+      is_damaged_ |= below > size();
+      return is_damaged_ ? 0 : below;
+    }
+    const size_t i = node->child_for(key);
+    below += node->children.sum(i);
+    node = child(*node, i);
+  }
+  knows_ranks_ = false;
+  return 0;
+}
+
+std::vector<Entry> OrderedMap::range(size_t begin, size_t end, uint64_t& bytes_left) {
+  assert(begin <= end && end <= size());
+  if (begin == end || !knows_ranks_) return {};
+  RangeReader reader(*this, bytes_left);
+  reader.read(root_.node, {}, begin, end, false);
+  if (!reader.is_complete || reads_too_much_) return {};
+  is_damaged_ |= reader.found.size() != end - begin;
+  if (is_damaged_) return {};
+  return std::move(reader.found);
+}
+
+void OrderedMap::insert(std::string_view key, std::string_view value) {
+  note(key, {}, value, kInserts);
+}
+
+void OrderedMap::replace(std::string_view key, std::string_view old_value, std::string_view value) {
+  note(key, old_value, value, kReplaces);
+}
+
+void OrderedMap::erase(std::string_view key, std::string_view old_value) {
+  note(key, old_value, {}, kErases);
+}
+
+void OrderedMap::note(std::string_view key, std::string_view old_value, std::string_view value,
+                      uint64_t count) {
+  // So a buffer keeps at most some 16 times its size from being freed.
+  constexpr size_t kGarbagePerWeight = 16;
+  constexpr size_t kLargeValueBytes = 256;
+  const uint64_t displaced = height() > 0 && old_value.size() >= kLargeValueBytes
+                                 ? old_value.size() / kGarbagePerWeight
+                                 : 0;
+  changes_.push_back({change_bytes_.size(), key.size(), value.size(), count, displaced});
+  change_bytes_.append(key).append(value);
+  added_ += count;
+  changed_header_.key_bytes += count * key.size();
+  changed_header_.value_bytes += value.size() - old_value.size();
+  changed_header_.displaced += displaced;
+}
+
+std::vector<Entry> OrderedMap::sorted_changes() const {
+  const std::string_view bytes = change_bytes_;
+  std::vector<Entry> sorted;
+  sorted.reserve(changes_.size());
+  for (const Change& change : changes_) {
+    sorted.push_back({bytes.substr(change.offset, change.key_size),
+                      bytes.substr(change.offset + change.key_size, change.value_size),
+                      change.count, change.displaced});
+  }
+  std::ranges::stable_sort(sorted, {}, &Entry::key);
+  return sorted;
+}
+
+std::string OrderedMap::changed_root() {
+  const SortedRun& buffer = root_.node.entries;
+  const std::vector<Entry> changes = sorted_changes();
+  RunWriter writer(buffer.size() + changes.size(),
+                   buffer.bytes() + change_bytes_.size() + 4 * changes.size());
+  size_t copied = 0;
+  for (auto change = changes.begin(); change != changes.end();) {
+    const std::string_view key = change->key;
+    const size_t place = buffer.lower_bound(key, copied, buffer.size());
+    writer.add(buffer, copied, place);
+    copied = place;
+    std::optional<Entry> entry;
+    if (place < buffer.size() && buffer.key(place) == key) entry = buffer[copied++];
+    for (; change != changes.end() && change->key == key; ++change)
+      entry = entry ? compose(*entry, *change) : *change;
+    if (entry) writer.add(*entry);
+  }
+  writer.add(buffer, copied, buffer.size());
+  std::string root = begin_root(changed_header_, root_.free_numbers);
+  root.append(root_.node.head);
+  writer.append_to(root);
+  return root;
+}
+
+}  // namespace torc::storage::tree

@@ -1,0 +1,110 @@
+// SortedRun: entries in the order of their keys, encoded so that they are searched in place.
+// Leaves, buffers and the tables of children are all such runs. Pure.
+//   1 byte    the width of the numbers in a slot: 2, 4 or 8
+//   4 bytes   the number of entries
+//   slots     for each entry: where it ends, and the sum of the counts up to and with it
+//   entries   varint: twice the key's length, plus 1 if `displaced` follows as a varint; key; value
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace torc::storage::tree {
+
+// What a change adds to the number of elements. Counts wrap around, so damage overflows nothing.
+constexpr uint64_t kInserts = 1;
+constexpr uint64_t kReplaces = 0;
+constexpr uint64_t kErases = UINT64_MAX;
+
+// An element, a pending change, or a child with the number of its elements.
+struct Entry {
+  std::string_view key{};
+  std::string_view value{};
+  uint64_t count = kInserts;
+  // Stands for the large value that a change makes garbage, so that it is pushed down sooner.
+  uint64_t displaced = 0;
+
+  // About its encoded bytes, and `displaced`.
+  size_t weight() const { return key.size() + value.size() + 5 + displaced; }
+};
+
+// Two changes of one key as one; nullopt if they cancel out.
+std::optional<Entry> compose(const Entry& older, Entry newer);
+
+template <typename Signed>
+uint64_t load_number(const char* numbers, size_t i) {
+  Signed number = 0;
+  std::memcpy(&number, numbers + i * sizeof number, sizeof number);
+  return static_cast<uint64_t>(int64_t{number});
+}
+
+class SortedRun {
+ public:
+  SortedRun() = default;
+  // What is malformed reads as empty and sets `is_damaged`, now or when it is met.
+  SortedRun(std::string_view bytes, bool& is_damaged);
+
+  size_t size() const { return size_; }
+  size_t bytes() const { return 2 * width_ * size_ + entries_.size(); }
+  // REQUIRES: i < size()
+  Entry operator[](size_t i) const;
+  std::string_view key(size_t i) const {
+    // Most keys are short, and displace nothing.
+    if (const uint64_t at = offset(i); at < entries_.size()) {
+      const size_t head = static_cast<uint8_t>(entries_[at]);
+      if ((head & 0x81) == 0 && head / 2 < entries_.size() - at)
+        return {entries_.data() + at + 1, head / 2};
+    }
+    return (*this)[i].key;
+  }
+  // Of the counts of the first so many entries. REQUIRES: end <= size()
+  uint64_t sum(size_t end) const { return end == 0 ? 0 : number(2 * end - 1); }
+  uint64_t sum() const { return sum(size_); }
+  // The first entry from `begin` on whose key is not below `wanted`, or `end`.
+  size_t lower_bound(std::string_view wanted, size_t begin, size_t end) const;
+  size_t lower_bound(std::string_view wanted) const { return lower_bound(wanted, 0, size_); }
+
+ private:
+  friend class RunWriter;
+
+  uint64_t number(size_t i) const {
+    if (width_ == 2) return load_number<int16_t>(slots_, i);
+    return width_ == 4 ? load_number<int32_t>(slots_, i) : load_number<int64_t>(slots_, i);
+  }
+  uint64_t offset(size_t i) const { return i == 0 ? 0 : number(2 * i - 2); }
+  std::string_view encoded(size_t begin, size_t end) const;
+
+  const char* slots_ = nullptr;
+  std::string_view entries_;
+  size_t size_ = 0;
+  size_t width_ = 0;
+  bool* is_damaged_ = nullptr;
+};
+
+// Takes entries in the order of their keys.
+class RunWriter {
+ public:
+  RunWriter(size_t entries, size_t bytes);
+
+  void add(const Entry& entry);
+  // Copies them without a look at each. REQUIRES: they are elements or changes.
+  void add(const SortedRun& run, size_t begin, size_t end);
+  void append_to(std::string& out) const;
+
+ private:
+  uint64_t sum() const { return slots_.empty() ? 0 : slots_.back(); }
+
+  std::vector<uint64_t> slots_;
+  std::string entries_;
+  uint64_t largest_count_ = 1;
+};
+
+void append_run(std::string& out, std::span<const Entry> entries);
+
+}  // namespace torc::storage::tree
