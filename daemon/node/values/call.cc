@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "storage/tree/layout.h"
+
 namespace torc::node {
 
 void Call::fail(std::string_view error) {
@@ -10,6 +12,35 @@ void Call::fail(std::string_view error) {
 
 void Call::fail_arity() {
   fail("ERR wrong number of arguments for '" + lower_case(arguments[0]) + "' command");
+}
+
+void Call::refuse(std::string_view error) {
+  if (!failed()) lacks_pages_ = false;
+  fail(error);
+}
+
+std::string Call::take_error() {
+  if (!lacks_pages_) return std::move(error_);
+  keyspace.lacks_pages = true;
+  out_.clear();
+  return "UNAVAILABLE a part of the collection is not at hand";
+}
+
+bool Call::spend(uint64_t work) {
+  keyspace.work += work;
+  if (keyspace.is_hurried && keyspace.work - work_before_ > kQuickWorkMax) cut_short();
+  return !failed();
+}
+
+void Call::limit_work() {
+  // A command can name one large key a million times.
+  if (keyspace.work - work_before_ > kAllWorkMax) refuse(kTooMuchWork);
+}
+
+void Call::cut_short() {
+  if (failed()) return;
+  keyspace.is_cut_short = true;
+  fail("BUSY the command takes too long for this thread");
 }
 
 int64_t Call::integer(size_t i, const char* error) {
@@ -46,27 +77,15 @@ std::string_view Call::value(size_t i, ValueType type) {
   return {};
 }
 
-Elements Call::elements(size_t i, ValueType type, size_t at_most) {
-  const std::string_view bytes = value(i, type);
-  if (bytes.empty()) return {};
-  auto elements = storage::decode_collection(bytes, at_most);
-  if (!elements || (type == ValueType::kHash && elements->size() % 2 != 0)) {
-    fail("ERR the stored collection is damaged");
-    return {};
-  }
-  keyspace.work += 2 * elements->size();
-  // A command can name one large key a million times.
-  if (keyspace.work - work_before_ > kAllWorkMax) fail(kTooMuchWork);
-  return *std::move(elements);
-}
-
 void Call::store(size_t i, ValueType type, CollectionWriter collection) {
+  constexpr uint64_t kWorkToConvertElement = 40;
+  if (is_void()) return;
   if (collection.empty()) return put(i, {});
-  std::string bytes = collection.take();
-  if (bytes.size() > storage::kCollectionBytesMax) {
-    return fail("TOOBIG the " + std::string(storage::name_of(type)) + " would have " +
-                std::to_string(bytes.size()) + " bytes, at most " +
-                std::to_string(storage::kCollectionBytesMax));
+  std::optional<std::string> bytes = collection.take();
+  if (!storage::tree::stays_flat(type, *bytes, keyspace.limits)) {
+    if (!spend(kWorkToConvertElement * storage::count_elements(*bytes))) return;
+    bytes = storage::tree::root_of(type, *bytes, keyspace.limits);
+    if (!bytes) return fail(kDamagedCollection);
   }
   put(i, {std::move(bytes), key(i).state.expires_at_ms, type});
 }
@@ -81,10 +100,11 @@ void Call::store(size_t i, ValueType type, const Elements& elements) {
 
 void Call::replace(size_t i, ValueType type, CollectionWriter collection) {
   store(i, type, std::move(collection));
-  key(i).state.expires_at_ms = 0;
+  if (!is_void()) key(i).state.expires_at_ms = 0;
 }
 
 void Call::put(size_t i, AtomicState state) {
+  if (lacks_pages_) return;
   Key& written = key(i);
   if (state.value) keyspace.work += state.value->size() / kBytesPerWork;
   written.is_written |= state.value || written.state.value;

@@ -21,6 +21,7 @@ using storage::Elements;
 
 constexpr const char* kSyntaxError = "ERR syntax error";
 constexpr const char* kNotPositive = "ERR value is out of range, must be positive";
+constexpr const char* kDamagedCollection = "ERR the stored collection is damaged";
 constexpr const char* kNoKeys = "ERR numkeys should be greater than 0";
 
 struct Caller {
@@ -51,7 +52,21 @@ class Call {
   void fail(std::string_view error);
   void fail_arity();
   bool failed() const { return !error_.empty(); }
-  std::string take_error() { return std::move(error_); }
+  // The command goes on, so that it asks for its other pages too, but it stores nothing and fails.
+  void lack_pages() { lacks_pages_ = true; }
+  // Fails with what holds whatever the lacking pages have, so that they need not be fetched.
+  void refuse(std::string_view error);
+  bool is_void() const { return failed() || lacks_pages_; }
+  // Ends the call.
+  std::string take_error();
+
+  // Counts work that is about to be done. False if the command has failed, be it by being cut
+  // short.
+  bool spend(uint64_t work);
+  // Fails if the command has done all the work that it may.
+  void limit_work();
+  void cut_short();
+  uint64_t range_bytes_left = kRangeBytesMax;
 
   // ---- Words, by their number; 0 is the command
 
@@ -73,9 +88,8 @@ class Call {
   bool exists(size_t i) { return key(i).state.value.has_value(); }
   // Empty if there is none. Fails if it has another type.
   std::string_view value(size_t i, ValueType type);
-  Elements elements(size_t i, ValueType type, size_t at_most = SIZE_MAX);
-  size_t count(size_t i, ValueType type) { return storage::count_elements(value(i, type)); }
-  // An empty collection deletes the key. Views into its value end, so the reply comes first.
+  // An empty collection deletes the key, and a large one becomes a root. Views into its value end,
+  // so the reply comes first.
   void store(size_t i, ValueType type, CollectionWriter collection);
   void store(size_t i, ValueType type, const Elements& elements);
   // The same for a key of any type, which loses its expiry.
@@ -97,6 +111,7 @@ class Call {
   std::string& out_;
   const uint64_t work_before_ = keyspace.work;
   std::string error_;
+  bool lacks_pages_ = false;
   Key unknown_;  // stands for a key that the keyspace lacks
 };
 

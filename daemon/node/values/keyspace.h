@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "daemon/node/base/request.h"
+#include "storage/tree/pages.h"
 
 namespace torc::node {
 
@@ -29,6 +30,8 @@ constexpr uint64_t kQuickWorkMax = kWorkMax / 100;
 constexpr uint64_t kAllWorkMax = 4 * kWorkMax;
 constexpr const char* kTooMuchWork =
     "TOOBIG the commands go through too many elements, and nothing is written: send fewer at once";
+// Of the pages of which one command reads all elements.
+constexpr uint64_t kRangeBytesMax = 256 << 20;
 constexpr uint64_t kBytesPerWork = 32;      // that are copied
 constexpr uint64_t kWorkPerScriptByte = 8;  // to compile it
 
@@ -63,6 +66,10 @@ struct Keyspace {
   // A few bytes of a transaction could else fill and delete 16 MiB hundreds of times.
   size_t zeros_left = kValueBytesMax;
   std::vector<pb::Publication> publications{};
+  storage::PageSource* pages = nullptr;  // null: every page is lacking
+  storage::TreeLimits limits{};
+  // A command has lacked a page, and has failed. What has come of the steps is void.
+  bool lacks_pages = false;
 
   size_t answer_bytes() const { return kOutcomeBytesMax - room; }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "daemon/input/number.h"
+#include "daemon/node/values/types/stored_collection.h"
 
 namespace torc::node::commands {
 
@@ -36,22 +37,39 @@ std::optional<size_t> NameIndex::find(std::string_view name) {
   return found->second;
 }
 
+void expect_elements(Call& call, size_t count, uint64_t bytes) {
+  constexpr size_t kFrameBytesMin = 6;
+  const size_t room = call.keyspace.room;
+  if (bytes > room || count > (room - bytes) / kFrameBytesMin) call.fail(kTooMuch);
+}
+
+Elements words_from(const Call& call, size_t first) {
+  Elements words;
+  words.reserve(call.size() - first);
+  for (size_t i = first; i < call.size(); ++i) words.push_back(call[i]);
+  return words;
+}
+
 std::vector<size_t> pick_at_random(Call& call, int64_t count, size_t size) {
-  constexpr size_t kElementBytesMin = 6;  // in a reply
-  std::vector<size_t> picked;
-  if (size == 0) return picked;
+  constexpr uint64_t kWorkPerPick = 10;
+  if (size == 0) return {};
+  const size_t wanted = count < 0 ? static_cast<size_t>(-count) : std::min<size_t>(count, size);
+  expect_elements(call, wanted);
+  if (call.failed() || !call.spend(kWorkPerPick * wanted)) return {};
+  std::vector<size_t> picked(wanted);
   if (count < 0) {
-    if (static_cast<size_t>(-count) > call.keyspace.room / kElementBytesMin) call.fail(kTooMuch);
-    picked.resize(call.failed() ? 0 : static_cast<size_t>(-count));
     for (size_t& place : picked) place = call.random() % size;
     return picked;
   }
-  picked.resize(size);
   std::iota(picked.begin(), picked.end(), 0);
-  if (static_cast<size_t>(count) >= size) return picked;
-  for (size_t i = 0; i < static_cast<size_t>(count); ++i)
-    std::swap(picked[i], picked[i + call.random() % (size - i)]);
-  picked.resize(static_cast<size_t>(count));
+  if (wanted == size) return picked;
+  // The beginning of a shuffle. Of the places behind it, only those are kept that have changed.
+  std::unordered_map<size_t, size_t> behind;
+  for (size_t i = 0; i < wanted; ++i) {
+    const size_t other = i + call.random() % (size - i);
+    std::swap(picked[i],
+              other < wanted ? picked[other] : behind.emplace(other, other).first->second);
+  }
   return picked;
 }
 
@@ -80,12 +98,15 @@ void begin_pair(Call& call, bool with_values) {
 
 ScanOptions ScanOptions::of(Call& call, ValueType type) {
   const std::string_view digits = call[2].substr(call[2].starts_with('-') ? 1 : 0);
-  if (!call[2].empty() && !input::to_number<uint64_t>(digits)) call.fail("ERR invalid cursor");
-  ScanOptions options;
-  if (call.count(1, type) == 0) return options;
+  const auto cursor = call[2].empty() ? 0 : input::to_number<uint64_t>(digits);
+  if (!cursor) call.fail("ERR invalid cursor");
+  ScanOptions options{.cursor = cursor.value_or(0)};
+  if (StoredCollection(call, 1, type).size() == 0) return options;
   for (size_t i = 3; i < call.size() && !call.failed(); i += 2) {
     if (call.is_option(i, "COUNT")) {
-      if (call.integer(i + 1) < 1) call.fail(kSyntaxError);
+      const int64_t count = call.integer(i + 1);
+      if (count < 1) call.fail(kSyntaxError);
+      options.count = static_cast<size_t>(count);
     } else if (!call.is_option(i, "MATCH")) {
       call.fail(kSyntaxError);
     } else if (call[i + 1].size() > kPatternBytesMax) {
@@ -101,9 +122,9 @@ bool ScanOptions::wants(Call& call, std::string_view name) const {
   return !pattern || pattern->matches(name, call.keyspace.work);
 }
 
-void answer_scan(Call& call, const Elements& found) {
+void answer_scan(Call& call, uint64_t cursor, const Elements& found) {
   call.reply.array(2);
-  call.reply.bulk("0");
+  call.reply.bulk(std::to_string(cursor));
   call.reply.array(found.size());
   for (const std::string_view element : found) call.show(element);
 }
@@ -117,7 +138,7 @@ PopOptions PopOptions::of(Call& call, ValueType type, std::string_view begin,
   if (has_count) options.count = call.at_least(side + 2, 1, "ERR count should be greater than 0");
   if (call.size() > side + (has_count ? 3 : 1)) call.fail(kSyntaxError);
   for (size_t i = 2; i < side && options.key == 0 && !call.failed(); ++i) {
-    if (call.count(i, type) > 0) options.key = i;
+    if (StoredCollection(call, i, type).size() > 0) options.key = i;
   }
   return options;
 }

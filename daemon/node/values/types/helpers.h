@@ -1,6 +1,7 @@
 // What the commands of several types share. Pure.
 #pragma once
 
+#include <bit>
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -19,6 +20,7 @@ struct Range {
   size_t end = 0;
 
   size_t size() const { return end - begin; }
+  bool operator==(const Range&) const = default;
 };
 // From index `first` to index `last` of so many elements. Negative ones count from the end.
 Range range_of(int64_t first, int64_t last, size_t size);
@@ -43,6 +45,16 @@ class NameIndex {
   std::unordered_map<std::string_view, size_t, KeyHash> places_;
 };
 
+// Fails if a reply has no room for so many elements that have so many bytes together, or more.
+void expect_elements(Call& call, size_t count, uint64_t bytes = 0);
+
+inline uint64_t work_to_sort(size_t count) {
+  return count * std::bit_width(count);
+}
+
+// The words from number `first` on.
+Elements words_from(const Call& call, size_t first);
+
 // So many different positions of `size`, or all; with a negative count, that many which may repeat.
 std::vector<size_t> pick_at_random(Call& call, int64_t count, size_t size);
 
@@ -59,14 +71,16 @@ struct PickOptions {
 void begin_pairs(Call& call, size_t count, bool with_values);
 void begin_pair(Call& call, bool with_values);
 
-// HSCAN, SSCAN and ZSCAN answer all at once, as Redis does for a small collection.
+// The words of HSCAN, SSCAN and ZSCAN.
 struct ScanOptions {
+  uint64_t cursor = 0;
+  size_t count = 10;
   std::optional<Glob> pattern{};
 
   static ScanOptions of(Call& call, ValueType type);
   bool wants(Call& call, std::string_view name) const;
 };
-void answer_scan(Call& call, const Elements& found);
+void answer_scan(Call& call, uint64_t cursor, const Elements& found);
 
 // The words of LMPOP and ZMPOP.
 struct PopOptions {

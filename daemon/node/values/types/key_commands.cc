@@ -6,7 +6,8 @@
 #include <vector>
 
 #include "daemon/node/values/types/commands.h"
-#include "daemon/node/values/types/helpers.h"
+#include "daemon/node/values/types/dictionary.h"
+#include "daemon/node/values/types/list.h"
 #include "daemon/node/values/types/sorted_set.h"
 
 namespace torc::node::commands {
@@ -76,7 +77,7 @@ void rename(Call& call) {
   const bool only_new = call.is(0, "RENAMENX");
   if (only_new && call.exists(2)) return call.reply.integer(0);
   if (call[1] != call[2]) {
-    call.put(2, call.key(1).state);
+    call.put(2, StoredCollection::copy_of(call, 1));
     call.put(1, {});
   }
   only_new ? call.reply.integer(1) : call.reply.simple("OK");
@@ -95,7 +96,7 @@ void copy(Call& call) {
   }
   if (call[1] == call[2]) call.fail("ERR source and destination objects are the same");
   const bool copies = call.exists(1) && (replaces || !call.exists(2));
-  if (copies) call.put(2, call.key(1).state);
+  if (copies) call.put(2, StoredCollection::copy_of(call, 1));
   call.reply.integer(copies ? 1 : 0);
 }
 
@@ -105,8 +106,8 @@ void memory(Call& call) {
   for (size_t i = 3; i < call.size(); i += 2) {
     if (!call.is_option(i, "SAMPLES") || call.integer(i + 1) < 0) call.fail(kSyntaxError);
   }
-  const AtomicState& state = call.key(2).state;
-  state.value ? call.show_count(call[2].size() + state.value->size()) : call.reply.null();
+  if (!call.exists(2)) return call.reply.null();
+  call.show_count(call[2].size() + StoredCollection::stored_bytes(call, 2));
 }
 
 void sort(Call& call) {
@@ -114,11 +115,14 @@ void sort(Call& call) {
   const ValueType found = call.key(1).state.type;
   Members members;
   if (found == ValueType::kSortedSet) {
-    members = members_of(call, 1);
-  } else {
-    for (const std::string_view name :
-         call.elements(1, found == ValueType::kSet ? found : ValueType::kList))
+    SortedSet set(call, 1);
+    members = set.members(set.all());
+  } else if (found == ValueType::kSet) {
+    for (const std::string_view name : Dictionary(call, 1, found).elements())
       members.push_back({0, name});
+  } else {
+    List list(call, 1);
+    for (const std::string_view name : list.elements(list.all())) members.push_back({0, name});
   }
   for (ScoredMember& member : members) {
     errno = 0;

@@ -1,11 +1,11 @@
-// The commands on lists. Those at the left end, and RPUSH, do not go through the elements.
+// The commands on lists.
 #include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "daemon/node/values/types/commands.h"
-#include "daemon/node/values/types/helpers.h"
+#include "daemon/node/values/types/list.h"
 
 namespace torc::node::commands {
 namespace {
@@ -21,33 +21,15 @@ bool is_right(Call& call, size_t i) {
   return call.is(i, "RIGHT");
 }
 
-void push_elements(Call& call, size_t key, bool at_right, Elements added) {
-  const std::string_view before = call.value(key, kList);
-  CollectionWriter list(before.size() + added.front().size() + 4);
-  if (at_right) {
-    list.add_rest(before);
-    list.add(added);
-  } else {
-    std::ranges::reverse(added);
-    list.add(added);
-    list.add_rest(before);
-  }
-  call.store(key, kList, std::move(list));
-}
-
 // Shows them, the outermost first. REQUIRES: the list has so many.
-void pop_elements(Call& call, size_t key, bool at_right, size_t count) {
-  Elements elements = call.elements(key, kList, at_right ? SIZE_MAX : count);
-  if (count == 0 || call.failed()) return;
-  if (at_right) {
-    for (size_t i = 0; i < count; ++i) call.show(elements[elements.size() - 1 - i]);
-    elements.resize(elements.size() - count);
-    return call.store(key, kList, elements);
-  }
-  for (const std::string_view element : elements) call.show(element);
-  CollectionWriter rest;
-  rest.add_rest(call.value(key, kList), elements);
-  call.store(key, kList, std::move(rest));
+void pop_elements(Call& call, List& list, bool at_right, size_t count) {
+  if (count == 0) return;
+  const size_t size = list.size();
+  const Range taken = at_right ? Range{size - count, size} : Range{0, count};
+  list.expect_reply(taken);
+  const auto elements = list.elements(taken);
+  for (size_t i = 0; i < elements.size(); ++i) call.show(elements[at_right ? count - 1 - i : i]);
+  list.keep_only(at_right ? Range{0, size - count} : Range{count, size});
 }
 
 // Of the index in word 2; empty if the list has no such element.
@@ -87,138 +69,125 @@ size_t magnitude_of(int64_t number) {
   return number < 0 ? 0 - static_cast<size_t>(number) : static_cast<size_t>(number);
 }
 
+size_t all_if_zero(size_t limit) {
+  return limit == 0 ? SIZE_MAX : limit;
+}
+
 }  // namespace
 
 void push(Call& call) {
-  const size_t before = call.count(1, kList);
-  if (before == 0 && (call.is(0, "LPUSHX") || call.is(0, "RPUSHX"))) return call.reply.integer(0);
-  Elements added;
-  for (size_t i = 2; i < call.size(); ++i) added.push_back(call[i]);
-  call.show_count(before + added.size());
-  push_elements(call, 1, names_right(call), std::move(added));
+  List list(call, 1);
+  if (list.size() == 0 && (call.is(0, "LPUSHX") || call.is(0, "RPUSHX")))
+    return call.reply.integer(0);
+  call.show_count(list.size() + call.size() - 2);
+  list.push(names_right(call), words_from(call, 2));
 }
 
 void pop(Call& call) {
   if (call.size() > 3) return call.fail_arity();
   const bool has_count = call.size() == 3;
   const size_t wanted = has_count ? call.at_least(2, 0, kNotPositive) : 1;
-  const size_t size = call.count(1, kList);
-  if (size == 0) return has_count ? call.reply.null_array() : call.reply.null();
-  if (has_count) call.reply.array(std::min(wanted, size));
-  pop_elements(call, 1, names_right(call), std::min(wanted, size));
+  List list(call, 1);
+  if (list.size() == 0) return has_count ? call.reply.null_array() : call.reply.null();
+  const size_t count = std::min(wanted, list.size());
+  if (has_count) call.reply.array(count);
+  pop_elements(call, list, names_right(call), count);
 }
 
 void lmpop(Call& call) {
   const PopOptions options = PopOptions::of(call, kList, "LEFT", "RIGHT");
   if (options.key == 0) return call.reply.null_array();
-  const size_t count = std::min(options.count, call.count(options.key, kList));
+  List list(call, options.key);
+  const size_t count = std::min(options.count, list.size());
   call.reply.array(2);
   call.reply.bulk(call[options.key]);
   call.reply.array(count);
-  pop_elements(call, options.key, options.is_from_end, count);
+  pop_elements(call, list, options.is_from_end, count);
 }
 
 void lmove(Call& call) {
   const bool from_right = call.size() == 3 || is_right(call, 3);
   const bool to_right = call.size() > 3 && is_right(call, 4);
-  if (call.count(1, kList) == 0) return call.reply.null();
-  const Elements source = call.elements(1, kList);
-  if (call.failed()) return;
-  const std::string moved(from_right ? source.back() : source.front());
-  const Key before = call.key(1);
+  List source(call, 1);
+  if (source.size() == 0) return call.reply.null();
+  const size_t place = from_right ? source.size() - 1 : 0;
+  const auto outermost = source.elements({place, place + 1});
+  if (outermost.empty()) return;
+  const std::string moved(outermost[0]);
   Key& popped = call.key(1);
-  pop_elements(call, 1, from_right, 1);
-  push_elements(call, 2, to_right, {moved});
-  if (call.failed()) popped = before;
+  const Key before = popped;
+  pop_elements(call, source, from_right, 1);
+  List(call, 2).push(to_right, {moved});
+  if (call.is_void()) popped = before;
   // It may have been empty in between.
   if (call[1] == call[2]) popped.state.expires_at_ms = before.state.expires_at_ms;
 }
 
 void llen(Call& call) {
-  call.show_count(call.count(1, kList));
+  call.show_count(List(call, 1).size());
 }
 
 void lindex(Call& call) {
-  const size_t size = call.count(1, kList);
-  const Range place = size > 0 ? place_in(call, size) : Range();
-  const Elements elements = call.elements(1, kList, place.end);
-  elements.empty() ? call.reply.null() : call.show(elements.back());
+  List list(call, 1);
+  const auto found = list.elements(list.size() > 0 ? place_in(call, list.size()) : Range());
+  found.empty() ? call.reply.null() : call.show(found[0]);
 }
 
 void lset(Call& call) {
-  Elements elements = call.elements(1, kList);
-  if (elements.empty()) return call.fail("ERR no such key");
-  const Range place = place_in(call, elements.size());
+  List list(call, 1);
+  if (list.size() == 0) return call.fail("ERR no such key");
+  const Range place = place_in(call, list.size());
   if (place.size() == 0) return call.fail("ERR index out of range");
-  elements[place.begin] = call[3];
   call.reply.simple("OK");
-  call.store(1, kList, elements);
+  list.set(place.begin, call[3]);
 }
 
 void lrange(Call& call) {
   const int64_t first = call.integer(2);
   const int64_t last = call.integer(3);
-  const Range range = range_of(first, last, call.count(1, kList));
-  const Elements elements = call.elements(1, kList, range.end);
+  List list(call, 1);
+  const Range range = range_of(first, last, list.size());
+  list.expect_reply(range);
   call.reply.array(range.size());
-  for (size_t i = range.begin; i < elements.size(); ++i) call.show(elements[i]);
+  for (const std::string_view element : list.elements(range)) call.show(element);
 }
 
 void ltrim(Call& call) {
   const int64_t first = call.integer(2);
   const int64_t last = call.integer(3);
-  const Range range = range_of(first, last, call.count(1, kList));
-  const Elements elements = call.elements(1, kList, range.end);
-  if (call.failed()) return;
-  CollectionWriter kept;
-  kept.add(std::span(elements).subspan(range.begin));
+  List list(call, 1);
   call.reply.simple("OK");
-  call.store(1, kList, std::move(kept));
+  list.keep_only(range_of(first, last, list.size()));
 }
 
 void linsert(Call& call) {
   if (!call.is(2, "BEFORE") && !call.is(2, "AFTER")) return call.fail(kSyntaxError);
-  Elements elements = call.elements(1, kList);
-  const auto pivot = std::ranges::find(elements, call[3]);
-  if (pivot == elements.end()) return call.reply.integer(elements.empty() ? 0 : -1);
-  elements.insert(call.is(2, "AFTER") ? pivot + 1 : pivot, call[4]);
-  call.show_count(elements.size());
-  call.store(1, kList, elements);
+  List list(call, 1);
+  const std::vector<size_t> pivot = list.find(call[3], {.matches_max = 1});
+  if (pivot.empty()) return call.reply.integer(list.size() == 0 ? 0 : -1);
+  call.show_count(list.size() + 1);
+  list.insert(pivot[0] + (call.is(2, "AFTER") ? 1 : 0), call[4]);
 }
 
 void lrem(Call& call) {
   const int64_t count = call.integer(2);
-  Elements elements = call.elements(1, kList);
-  if (count < 0) std::ranges::reverse(elements);
-  Elements kept;
-  size_t removed = 0;
-  for (const std::string_view element : elements) {
-    if (element == call[3] && (count == 0 || removed < magnitude_of(count))) {
-      ++removed;
-    } else {
-      kept.push_back(element);
-    }
-  }
-  if (count < 0) std::ranges::reverse(kept);
-  call.show_count(removed);
-  if (removed > 0) call.store(1, kList, kept);
+  List list(call, 1);
+  std::vector<size_t> places = list.find(
+      call[3], {.from_right = count < 0, .matches_max = all_if_zero(magnitude_of(count))});
+  if (count < 0) std::ranges::reverse(places);
+  call.show_count(places.size());
+  if (!places.empty() && !call.is_void()) list.remove(places);
 }
 
 void lpos(Call& call) {
   const FindOptions options = FindOptions::of(call);
-  const Elements elements = call.elements(1, kList);
-  const auto at_most = [&](size_t limit) {
-    return limit == 0 ? elements.size() : std::min(limit, elements.size());
-  };
-  std::vector<size_t> found;
-  size_t matches = 0;
-  for (size_t i = 0;
-       i < at_most(options.looked_at_max) && found.size() < at_most(options.count.value_or(1));
-       ++i) {
-    const size_t place = options.rank < 0 ? elements.size() - 1 - i : i;
-    if (elements[place] == call[2] && ++matches >= magnitude_of(options.rank))
-      found.push_back(place);
-  }
+  const size_t skipped = magnitude_of(options.rank) - 1;
+  const size_t wanted = options.count.value_or(1);
+  std::vector<size_t> found =
+      List(call, 1).find(call[2], {.from_right = options.rank < 0,
+                                   .matches_max = wanted == 0 ? SIZE_MAX : skipped + wanted,
+                                   .looked_at_max = all_if_zero(options.looked_at_max)});
+  found.erase(found.begin(), found.begin() + std::min(skipped, found.size()));
   if (options.count) call.reply.array(found.size());
   if (!options.count && found.empty()) call.reply.null();
   for (const size_t place : found) call.show_count(place);

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "daemon/node/values/types/commands.h"
-#include "daemon/node/values/types/helpers.h"
+#include "daemon/node/values/types/dictionary.h"
 
 namespace torc::node::commands {
 namespace {
@@ -29,26 +29,39 @@ Elements combined(SetOperation operation, const Elements& a, const Elements& b) 
   return result;
 }
 
-// Of the keys in these words.
-Elements combined_keys(Call& call, SetOperation operation, Range words) {
-  Elements result = call.elements(words.begin, kSet);
-  for (size_t i = words.begin + 1; i < words.end && !call.failed(); ++i) {
-    call.keyspace.work += result.size();
-    result = combined(operation, result, call.elements(i, kSet));
-  }
-  return result;
+Elements ordered_members(Call& call, Dictionary& set) {
+  Elements members = set.elements();
+  if (!std::ranges::is_sorted(members, precedes_in_set) && call.spend(work_to_sort(members.size())))
+    std::ranges::sort(members, precedes_in_set);
+  return members;
 }
 
-// Adds or removes the members in the words from number 2 on.
-void change_members(Call& call, SetOperation operation) {
-  Elements named;
-  for (size_t i = 2; i < call.size(); ++i) named.push_back(call[i]);
-  std::ranges::sort(named, precedes_in_set);
-  named.erase(std::unique(named.begin(), named.end()), named.end());
-  const Elements before = call.elements(1, kSet);
-  const Elements after = combined(operation, before, named);
-  call.show_count(std::max(before.size(), after.size()) - std::min(before.size(), after.size()));
-  if (after.size() != before.size()) call.store(1, kSet, after);
+// Of the keys in these words.
+Elements combined_keys(Call& call, SetOperation operation, Range words) {
+  // An intersection begins with the smallest set, so that large ones need not be read.
+  size_t first = words.begin;
+  for (size_t i = words.begin, smallest = SIZE_MAX; i < words.end; ++i) {
+    const size_t size = StoredCollection(call, i, kSet).size();
+    if (operation == SetOperation::kIntersection && size < smallest) first = i;
+    smallest = std::min(smallest, size);
+  }
+  Dictionary first_set(call, first, kSet);
+  Elements result = ordered_members(call, first_set);
+  for (size_t i = words.begin; i < words.end && !call.failed(); ++i) {
+    if (i == first) continue;
+    // What these need of a set depends on the result so far.
+    if (operation != SetOperation::kUnion && call.is_void()) break;
+    call.keyspace.work += result.size();
+    Dictionary set(call, i, kSet);
+    if (operation != SetOperation::kUnion && set.prefers_lookups(result.size())) {
+      std::erase_if(result, [&](std::string_view member) {
+        return set.find(member).has_value() == (operation == SetOperation::kDifference);
+      });
+    } else {
+      result = combined(operation, result, ordered_members(call, set));
+    }
+  }
+  return result;
 }
 
 void answer_set(Call& call, const Elements& members) {
@@ -59,72 +72,72 @@ void answer_set(Call& call, const Elements& members) {
 }  // namespace
 
 void sadd(Call& call) {
-  change_members(call, SetOperation::kUnion);
+  call.show_count(Dictionary(call, 1, kSet).put(words_from(call, 2)));
 }
 
 void srem(Call& call) {
-  change_members(call, SetOperation::kDifference);
+  call.show_count(Dictionary(call, 1, kSet).remove(words_from(call, 2)));
 }
 
 void scard(Call& call) {
-  call.show_count(call.count(1, kSet));
+  call.show_count(StoredCollection(call, 1, kSet).size());
 }
 
 void sismember(Call& call) {
-  const Elements members = call.elements(1, kSet);
+  Dictionary set(call, 1, kSet);
   if (call.is(0, "SMISMEMBER")) call.reply.array(call.size() - 2);
-  for (size_t i = 2; i < call.size(); ++i)
-    call.reply.integer(std::ranges::binary_search(members, call[i], precedes_in_set) ? 1 : 0);
+  for (size_t i = 2; i < call.size(); ++i) call.reply.integer(set.find(call[i]) ? 1 : 0);
 }
 
 void smembers(Call& call) {
-  answer_set(call, call.elements(1, kSet));
+  Dictionary set(call, 1, kSet);
+  set.expect_reply(set.all());
+  answer_set(call, set.elements());
 }
 
 void srandmember(Call& call) {
   const PickOptions options = PickOptions::of(call);
-  const Elements members = call.elements(1, kSet);
-  const auto picked = pick_at_random(call, options.count.value_or(-1), members.size());
+  Dictionary set(call, 1, kSet);
+  const Elements picked =
+      set.elements_at(pick_at_random(call, options.count.value_or(-1), set.size()));
   if (options.count) call.reply.array(picked.size());
   if (!options.count && picked.empty()) call.reply.null();
-  for (const size_t place : picked) call.show(members[place]);
+  for (const std::string_view member : picked) call.show(member);
 }
 
 void spop(Call& call) {
   if (call.size() > 3) return call.fail(kSyntaxError);
   const bool has_count = call.size() == 3;
   const auto count = has_count ? static_cast<int64_t>(call.at_least(2, 0, kNotPositive)) : -1;
-  const Elements members = call.elements(1, kSet);
-  Elements taken;
-  for (const size_t place : pick_at_random(call, count, members.size()))
-    taken.push_back(members[place]);
+  Dictionary set(call, 1, kSet);
+  Elements taken = set.elements_at(pick_at_random(call, count, set.size()));
   if (has_count) {
     answer_set(call, taken);
   } else {
     taken.empty() ? call.reply.null() : call.show(taken.front());
   }
-  std::ranges::sort(taken, precedes_in_set);
-  if (!taken.empty()) call.store(1, kSet, combined(SetOperation::kDifference, members, taken));
+  if (taken.empty()) return;
+  if (taken.size() == set.size()) return call.put(1, {});
+  set.remove(std::move(taken));
 }
 
 void smove(Call& call) {
-  const Elements source = call.elements(1, kSet);
-  if (source.empty()) return call.reply.integer(0);
-  const Elements target = call.elements(2, kSet);
-  const Elements rest = combined(SetOperation::kDifference, source, {call[3]});
-  call.show_count(source.size() - rest.size());
-  if (rest.size() == source.size() || call[1] == call[2]) return;
-  // First the one that can be too large.
-  const Elements joined = combined(SetOperation::kUnion, target, {call[3]});
-  if (joined.size() > target.size()) call.store(2, kSet, joined);
-  call.store(1, kSet, rest);
+  Dictionary source(call, 1, kSet);
+  if (source.size() == 0) return call.reply.integer(0);
+  Dictionary target(call, 2, kSet);
+  const bool is_there = source.find(call[3]).has_value();
+  call.show_count(is_there ? 1 : 0);
+  if (!is_there || call[1] == call[2]) return;
+  Key& joined = call.key(2);
+  const Key before = joined;
+  target.put({call[3]});
+  source.remove({call[3]});
+  if (call.is_void()) joined = before;
 }
 
 void sscan(Call& call) {
   const ScanOptions options = ScanOptions::of(call, kSet);
-  Elements members = call.elements(1, kSet);
-  std::erase_if(members, [&](std::string_view member) { return !options.wants(call, member); });
-  answer_scan(call, members);
+  Dictionary(call, 1, kSet).scan(options);
 }
 
 void combine_sets(Call& call) {
@@ -133,6 +146,12 @@ void combine_sets(Call& call) {
                                  : name.starts_with("sinter") ? SetOperation::kIntersection
                                                               : SetOperation::kDifference;
   const bool stores = name.ends_with("store");
+  if (operation == SetOperation::kUnion && !stores) {
+    for (size_t i = 1; i < call.size(); ++i) {
+      StoredCollection set(call, i, kSet);
+      set.expect_reply(set.all());
+    }
+  }
   const Elements result = combined_keys(call, operation, {stores ? 2u : 1u, call.size()});
   if (!stores) return answer_set(call, result);
   CollectionWriter members;
@@ -149,6 +168,7 @@ void sintercard(Call& call) {
     if (!call.is_option(i, "LIMIT")) return call.fail(kSyntaxError);
     limit = call.at_least(i + 1, 0, "ERR LIMIT can't be negative");
   }
+  if (call.failed()) return;
   const size_t count = combined_keys(call, SetOperation::kIntersection, {2, 2 + keys}).size();
   call.show_count(limit == 0 ? count : std::min(count, limit));
 }

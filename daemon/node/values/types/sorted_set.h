@@ -1,53 +1,61 @@
-// How the commands read, answer and store the members of a sorted set. Pure.
+// SortedSet: a sorted set, small or large; and how the commands sort, answer and store members.
+// Pure.
 #pragma once
 
-#include <algorithm>
-#include <bit>
+#include <optional>
 #include <span>
+#include <string_view>
 #include <vector>
 
-#include "daemon/node/values/types/helpers.h"
+#include "daemon/node/values/types/stored_collection.h"
 
 namespace torc::node::commands {
 
 using storage::ScoredMember;
-using Members = std::vector<ScoredMember>;  // in their order
+using Members = std::vector<ScoredMember>;
 
 constexpr ValueType kSortedSet = ValueType::kSortedSet;
 
-// Of the key in this word.
-inline Members members_of(Call& call, size_t i) {
-  const Elements elements = call.elements(i, kSortedSet);
-  Members members;
-  members.reserve(elements.size() + 1);
-  for (const std::string_view element : elements) {
-    const auto member = ScoredMember::of(element);
-    if (!member) call.fail("ERR the stored collection is damaged");
-    members.push_back(member.value_or(ScoredMember()));
-  }
-  return members;
-}
+class SortedSet : public StoredCollection {
+ public:
+  SortedSet(Call& call, size_t word) : StoredCollection(call, word, kSortedSet) {}
 
-inline void sort_members(Call& call, std::span<ScoredMember> members) {
-  call.keyspace.work += members.size() * std::bit_width(members.size());
-  std::sort(members.begin(), members.end());
-}
+  struct Change {
+    std::string_view name;
+    std::optional<double> before;  // none: it is no member
+    std::optional<double> after;
+  };
 
-inline CollectionWriter encoded(std::span<const ScoredMember> members) {
-  size_t bytes = 0;
-  for (const ScoredMember& member : members) bytes += sizeof member.score + member.name.size() + 2;
-  CollectionWriter collection(bytes);
-  for (const ScoredMember& member : members) collection.add(member.score, member.name);
-  return collection;
-}
+  std::optional<double> score_of(std::string_view name);
+  // How many members come before this one, which need not be there.
+  size_t count_before(const ScoredMember& member);
+  // How many have a score up to and with this one.
+  size_t count_up_to(double score);
+  // How many come before the first whose name is not below this one. As in Redis, that means
+  // something only if all have one score.
+  size_t count_before_name(std::string_view name);
+  Members members(Range range);
+  Members members_at(std::span<const size_t> places);
+  // Answers a step of ZSCAN.
+  void scan(const ScanOptions& options);
 
-inline void answer_members(Call& call, std::span<const ScoredMember> members, bool with_scores) {
-  begin_pairs(call, members.size(), with_scores);
-  for (const ScoredMember& member : members) {
-    begin_pair(call, with_scores);
-    call.show(member.name);
-    if (with_scores) call.show(member.score);
-  }
-}
+  // REQUIRES: their names differ.
+  void change(std::span<const Change> changes);
+  void remove(Range range);
+
+ private:
+  const Members& flat_members();
+  static Members members_of(std::span<const Entry> by_score);
+  size_t count_before_key(std::string_view score_key);
+  void note(const Change& change);
+
+  Members flat_members_;
+  Elements flat_names_;
+  NameIndex index_{flat_names_};
+};
+
+void sort_members(Call& call, std::span<ScoredMember> members);
+CollectionWriter encoded(std::span<const ScoredMember> members);
+void answer_members(Call& call, std::span<const ScoredMember> members, bool with_scores);
 
 }  // namespace torc::node::commands

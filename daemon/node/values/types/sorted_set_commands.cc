@@ -1,23 +1,16 @@
 // The commands on the members of sorted sets, and on several such sets.
 #include <algorithm>
 #include <cmath>
-#include <map>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "daemon/node/values/types/commands.h"
-#include "daemon/node/values/types/helpers.h"
+#include "daemon/node/values/types/dictionary.h"
 #include "daemon/node/values/types/sorted_set.h"
 
 namespace torc::node::commands {
 namespace {
-
-Elements names_of(const Members& members) {
-  Elements names(members.size());
-  std::ranges::transform(members, names.begin(), &ScoredMember::name);
-  return names;
-}
 
 struct AddOptions {
   bool only_new = false;
@@ -55,34 +48,27 @@ struct AddOptions {
   }
 };
 
-// Members that have kept their scores are in order already.
-void store_changed(Call& call, const Members& members, const std::vector<bool>& is_changed) {
-  Members kept;
-  Members changed;
-  kept.reserve(members.size());
-  for (size_t i = 0; i < members.size(); ++i)
-    (is_changed[i] ? changed : kept).push_back(members[i]);
-  sort_members(call, changed);
-  Members merged(members.size());
-  std::merge(kept.begin(), kept.end(), changed.begin(), changed.end(), merged.begin());
-  call.store(1, kSortedSet, encoded(merged));
-}
+// The outermost members of a sorted set.
+struct Outermost {
+  Outermost(Call& call, size_t key, bool highest, size_t wanted) : set(call, key) {
+    const size_t count = std::min(wanted, set.size());
+    range = highest ? Range{set.size() - count, set.size()} : Range{0, count};
+    set.expect_reply(range);
+    members = set.members(range);
+    if (highest) std::ranges::reverse(members);
+  }
 
-// Takes them out of `members`, the outermost first.
-Members take_members(Members& members, bool highest, size_t count) {
-  const auto taken = static_cast<std::ptrdiff_t>(std::min(count, members.size()));
-  const auto begin = highest ? members.end() - taken : members.begin();
-  Members result(begin, begin + taken);
-  members.erase(begin, begin + taken);
-  if (highest) std::ranges::reverse(result);
-  return result;
-}
+  SortedSet set;
+  Range range;
+  Members members;  // from the outside in
+};
 
 // ZUNION, ZINTER, ZDIFF and their kin.
 struct Combination {
   enum class Aggregate { kSum, kMin, kMax };
   struct Source {
-    Members members;
+    size_t word = 0;
+    size_t size = 0;
     double weight = 1;
   };
 
@@ -93,7 +79,7 @@ struct Combination {
     if (count >= static_cast<int64_t>(call.size() - count_at)) call.fail(kSyntaxError);
     size_t i = count_at + 1;
     for (; static_cast<int64_t>(sources.size()) < count && !call.failed(); ++i)
-      read_source(call, i);
+      sources.push_back({i, StoredCollection(call, i, type_at(call, i)).size()});
     while (i < call.size() && !call.failed()) i = take_option(call, i);
   }
 
@@ -101,17 +87,33 @@ struct Combination {
   bool counts() const { return name.ends_with("card"); }
   bool is_difference() const { return name.starts_with("zdiff"); }
 
-  // The members of a set have the score 1.
-  void read_source(Call& call, size_t i) {
+  static ValueType type_at(Call& call, size_t i) {
+    return call.key(i).state.type == ValueType::kSet ? ValueType::kSet : kSortedSet;
+  }
+
+  // All, or of a large source only those that are `wanted`. The members of a set have the score 1.
+  static Members members_in(Call& call, const Source& source, const Elements* wanted) {
     constexpr size_t kWorkOfMember = 40;  // for its place in a map; this bounds the memory, too
-    Members& members = sources.emplace_back().members;
-    if (call.key(i).state.type == ValueType::kSet) {
-      for (const std::string_view member : call.elements(i, ValueType::kSet))
-        members.push_back({1, member});
+    Members members;
+    if (type_at(call, source.word) == ValueType::kSet) {
+      Dictionary set(call, source.word, ValueType::kSet);
+      if (wanted == nullptr || !set.prefers_lookups(wanted->size())) {
+        for (const std::string_view member : set.elements()) members.push_back({1, member});
+      } else {
+        for (const std::string_view member : *wanted) {
+          if (set.find(member)) members.push_back({1, member});
+        }
+      }
+    } else if (SortedSet set(call, source.word);
+               wanted == nullptr || !set.prefers_lookups(wanted->size())) {
+      members = set.members(set.all());
     } else {
-      members = members_of(call, i);
+      for (const std::string_view member : *wanted) {
+        if (const auto score = set.score_of(member)) members.push_back({*score, member});
+      }
     }
-    call.keyspace.work += kWorkOfMember * members.size();
+    if (!call.spend(kWorkOfMember * members.size())) members.clear();
+    return members;
   }
 
   // Returns the word behind it.
@@ -143,28 +145,30 @@ struct Combination {
     return aggregate == Aggregate::kMin ? std::min(a, b) : std::max(a, b);
   }
 
-  Members result() {
+  Members result(Call& call) {
     // As in Redis, so that sums are rounded alike.
-    if (!is_difference())
-      std::ranges::stable_sort(sources, {},
-                               [](const Source& source) { return source.members.size(); });
+    if (!is_difference()) std::ranges::stable_sort(sources, {}, &Source::size);
     const bool is_union = name.starts_with("zunion");
-    std::map<std::string_view, std::pair<double, size_t>> found;  // the score, and in how many
+    Elements names;
+    NameIndex index(names);
+    std::vector<std::pair<double, size_t>> found;  // the score of each, and in how many it is
     for (const Source& source : sources) {
-      for (const ScoredMember& member : source.members) {
+      const bool adds = is_union || &source == &sources.front();
+      for (const ScoredMember& member : members_in(call, source, adds ? nullptr : &names)) {
         const double score = member.score * source.weight;
-        if (const auto known = found.find(member.name); known != found.end()) {
-          known->second = {joined(known->second.first, is_union ? or_zero(score) : score),
-                           known->second.second + 1};
-        } else if (is_union || &source == &sources.front()) {
-          found.emplace(member.name, std::pair(or_zero(score), 1));
+        if (const std::optional<size_t> at = index.find(member.name)) {
+          found[*at] = {joined(found[*at].first, is_union ? or_zero(score) : score),
+                        found[*at].second + 1};
+        } else if (adds) {
+          names.push_back(member.name);
+          found.emplace_back(or_zero(score), 1);
         }
       }
     }
     Members members;
-    for (const auto& [member, seen] : found) {
-      if (is_union || seen.second == (is_difference() ? 1 : sources.size()))
-        members.push_back({seen.first + 0.0, member});  // -0 becomes 0
+    for (size_t i = 0; i < names.size(); ++i) {
+      if (is_union || found[i].second == (is_difference() ? 1 : sources.size()))
+        members.push_back({found[i].first + 0.0, names[i]});  // -0 becomes 0
     }
     return members;
   }
@@ -183,131 +187,122 @@ void zadd(Call& call) {
   std::vector<double> scores;
   for (size_t i = options.first; i < call.size() && !call.failed(); i += 2)
     scores.push_back(call.score(i));
-  Members members = members_of(call, 1);
+  SortedSet set(call, 1);
   if (call.failed()) return;
-  Elements names = names_of(members);
+  // One for each name, however often it is given.
+  std::vector<SortedSet::Change> changes;
+  Elements names;
   NameIndex index(names);
-  std::vector<bool> is_changed(members.size() + scores.size());
   size_t added = 0;
   size_t changed = 0;
   std::optional<double> last;  // the score of the last member that was not passed over
   for (size_t pair = 0; pair < scores.size(); ++pair) {
     const std::string_view name = call[options.first + 2 * pair + 1];
-    const std::optional<size_t> at = index.find(name);
-    if (at ? options.only_new : options.only_known) continue;
-    const double score = scores[pair] + (at && options.increments ? members[*at].score : 0);
-    if (std::isnan(score)) return call.fail("ERR resulting score is not a number (NaN)");
-    if (!at) {
-      is_changed[members.size()] = true;
-      members.push_back({score, names.emplace_back(name)});
-      ++added;
-    } else if ((options.only_higher && score <= members[*at].score) ||
-               (options.only_lower && score >= members[*at].score)) {
-      continue;
-    } else if (std::exchange(members[*at].score, score) != score) {
-      is_changed[*at] = true;
-      ++changed;
+    const size_t at = index.find(name).value_or(names.size());
+    if (at == names.size()) {
+      const std::optional<double> stored = set.score_of(names.emplace_back(name));
+      changes.push_back({name, stored, stored});
     }
-    last = score;
+    std::optional<double>& held = changes[at].after;
+    if (held ? options.only_new : options.only_known) continue;
+    const double score = scores[pair] + (held && options.increments ? *held : 0);
+    if (std::isnan(score)) return call.fail("ERR resulting score is not a number (NaN)");
+    if (held && ((options.only_higher && score <= *held) || (options.only_lower && score >= *held)))
+      continue;
+    if (held != score) ++(held ? changed : added);
+    last = held = score;
   }
   if (options.increments) {
     last ? call.show(*last) : call.reply.null();
   } else {
     call.show_count(options.counts_changes ? added + changed : added);
   }
-  if (added + changed > 0) store_changed(call, members, is_changed);
+  std::erase_if(changes, [](const SortedSet::Change& one) { return one.before == one.after; });
+  if (added + changed > 0) set.change(changes);
 }
 
 void zrem(Call& call) {
-  Elements named;
-  for (size_t i = 2; i < call.size(); ++i) named.push_back(call[i]);
-  std::ranges::sort(named);
-  Members members = members_of(call, 1);
-  const size_t removed = std::erase_if(members, [&](const ScoredMember& member) {
-    return std::ranges::binary_search(named, member.name);
-  });
-  call.show_count(removed);
-  if (removed > 0) call.store(1, kSortedSet, encoded(members));
+  Elements names = words_from(call, 2);
+  std::ranges::sort(names);
+  names.erase(std::unique(names.begin(), names.end()), names.end());
+  SortedSet set(call, 1);
+  std::vector<SortedSet::Change> changes;
+  for (const std::string_view name : names) {
+    if (const std::optional<double> score = set.score_of(name))
+      changes.push_back({name, score, {}});
+  }
+  call.show_count(changes.size());
+  if (!changes.empty()) set.change(changes);
 }
 
 void zcard(Call& call) {
-  call.show_count(call.count(1, kSortedSet));
+  call.show_count(StoredCollection(call, 1, kSortedSet).size());
 }
 
 void zscore(Call& call) {
-  const Members members = members_of(call, 1);
-  const Elements names = names_of(members);
-  NameIndex index(names);
+  SortedSet set(call, 1);
   if (call.is(0, "ZMSCORE")) call.reply.array(call.size() - 2);
   for (size_t i = 2; i < call.size(); ++i) {
-    const std::optional<size_t> at = index.find(call[i]);
-    at ? call.show(members[*at].score) : call.reply.null();
+    const std::optional<double> score = set.score_of(call[i]);
+    score ? call.show(*score) : call.reply.null();
   }
 }
 
 void zrank(Call& call) {
-  const Members members = members_of(call, 1);
-  const auto at = std::ranges::find(members, call[2], &ScoredMember::name);
-  if (at == members.end()) return call.reply.null();
-  call.reply.integer(call.is(0, "ZRANK") ? at - members.begin() : members.end() - at - 1);
+  SortedSet set(call, 1);
+  const std::optional<double> score = set.score_of(call[2]);
+  if (!score) return call.reply.null();
+  const size_t before = set.count_before({*score, call[2]});
+  call.show_count(call.is(0, "ZRANK") ? before : set.size() - 1 - before);
 }
 
 void zpop(Call& call) {
   if (call.size() > 3) return call.fail(kSyntaxError);
   const size_t count = call.size() == 3 ? call.at_least(2, 0, kNotPositive) : 1;
-  Members members = members_of(call, 1);
-  const Members taken = take_members(members, call.is(0, "ZPOPMAX"), count);
-  if (call.size() == 3 || taken.empty()) {
-    answer_members(call, taken, true);
+  Outermost taken(call, 1, call.is(0, "ZPOPMAX"), count);
+  if (call.size() == 3 || taken.members.empty()) {
+    answer_members(call, taken.members, true);
   } else {
     call.reply.array(2);
-    call.show(taken.front().name);
-    call.show(taken.front().score);
+    call.show(taken.members.front().name);
+    call.show(taken.members.front().score);
   }
-  if (!taken.empty()) call.store(1, kSortedSet, encoded(members));
+  taken.set.remove(taken.range);
 }
 
 void zmpop(Call& call) {
   const PopOptions options = PopOptions::of(call, kSortedSet, "MIN", "MAX");
   if (options.key == 0) return call.reply.null_array();
-  Members members = members_of(call, options.key);
-  const Members taken = take_members(members, options.is_from_end, options.count);
+  Outermost taken(call, options.key, options.is_from_end, options.count);
   call.reply.array(2);
   call.reply.bulk(call[options.key]);
-  call.reply.array(taken.size());
-  for (const ScoredMember& member : taken) {
+  call.reply.array(taken.members.size());
+  for (const ScoredMember& member : taken.members) {
     call.reply.array(2);
     call.show(member.name);
     call.show(member.score);
   }
-  call.store(options.key, kSortedSet, encoded(members));
+  taken.set.remove(taken.range);
 }
 
 void zrandmember(Call& call) {
   const PickOptions options = PickOptions::of(call, "WITHSCORES");
-  const Members members = members_of(call, 1);
-  Members picked;
-  for (const size_t place : pick_at_random(call, options.count.value_or(-1), members.size()))
-    picked.push_back(members[place]);
+  SortedSet set(call, 1);
+  const Members picked =
+      set.members_at(pick_at_random(call, options.count.value_or(-1), set.size()));
   if (options.count) return answer_members(call, picked, options.with_values);
   picked.empty() ? call.reply.null() : call.show(picked.front().name);
 }
 
 void zscan(Call& call) {
   const ScanOptions options = ScanOptions::of(call, kSortedSet);
-  std::vector<std::string> found;
-  for (const ScoredMember& member : members_of(call, 1)) {
-    if (!options.wants(call, member.name)) continue;
-    found.emplace_back(member.name);
-    found.push_back(storage::score_text(member.score));
-  }
-  answer_scan(call, Elements(found.begin(), found.end()));
+  SortedSet(call, 1).scan(options);
 }
 
 void combine_sorted_sets(Call& call) {
   Combination combination(call);
   if (call.failed()) return;
-  Members members = combination.result();
+  Members members = combination.result(call);
   if (combination.counts())
     return call.show_count(combination.limit == 0 ? members.size()
                                                   : std::min(members.size(), combination.limit));

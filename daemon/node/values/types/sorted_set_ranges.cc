@@ -31,16 +31,15 @@ class Bound {
   int64_t rank() const { return rank_; }
   // How many members come before the range that begins here, or before the end of one that ends
   // here.
-  size_t place_in(const Members& members, bool is_end) const {
-    if (by_ == RangeBy::kName && (word_ == "-" || word_ == "+"))
-      return word_ == "-" ? 0 : members.size();
+  size_t place_in(SortedSet& set, bool is_end) const {
     const bool takes_equal = is_end != is_open_;
-    const auto behind = std::ranges::find_if(members, [&](const ScoredMember& member) {
-      const std::partial_ordering order =
-          by_ == RangeBy::kScore ? member.score <=> score_ : member.name <=> word_.substr(1);
-      return takes_equal ? order > 0 : order >= 0;
-    });
-    return static_cast<size_t>(behind - members.begin());
+    if (by_ == RangeBy::kScore)
+      return takes_equal ? set.count_up_to(score_) : set.count_before({score_, {}});
+    if (word_ == "-" || word_ == "+") return word_ == "-" ? 0 : set.size();
+    // No name lies between a name and the same with a zero behind it.
+    std::string name(word_.substr(word_.empty() ? 0 : 1));
+    if (takes_equal) name.push_back('\0');
+    return set.count_before_name(name);
   }
 
  private:
@@ -51,28 +50,25 @@ class Bound {
   double score_ = 0;
 };
 
+// Of the key in a word, by the two words behind it. A reversed range names its highest end first,
+// and counts ranks from there.
 struct Selection {
-  Members members;
+  Selection(Call& call, size_t key, RangeBy by, bool is_reversed = false)
+      : first(call, key + 1, by), second(call, key + 2, by), set(call, key) {
+    if (by == RangeBy::kRank) {
+      range = range_of(first.rank(), second.rank(), set.size());
+      if (is_reversed) range = {set.size() - range.end, set.size() - range.begin};
+    } else {
+      range.begin = (is_reversed ? second : first).place_in(set, false);
+      range.end = std::max(range.begin, (is_reversed ? first : second).place_in(set, true));
+    }
+  }
+
+  const Bound first;
+  const Bound second;
+  SortedSet set;
   Range range;
 };
-
-// Of the key in this word, by the two words behind it. A reversed range names its highest end
-// first, and counts ranks from there.
-Selection select_range(Call& call, size_t key, RangeBy by, bool is_reversed = false) {
-  const Bound first(call, key + 1, by);
-  const Bound second(call, key + 2, by);
-  Selection selection{members_of(call, key), {}};
-  const Members& members = selection.members;
-  Range& range = selection.range;
-  if (by == RangeBy::kRank) {
-    range = range_of(first.rank(), second.rank(), members.size());
-    if (is_reversed) range = {members.size() - range.end, members.size() - range.begin};
-  } else {
-    range.begin = (is_reversed ? second : first).place_in(members, false);
-    range.end = std::max(range.begin, (is_reversed ? first : second).place_in(members, true));
-  }
-  return selection;
-}
 
 RangeBy range_named(std::string_view command) {
   const std::string name = lower_case(command);
@@ -118,27 +114,27 @@ struct RangeOptions {
 }  // namespace
 
 void zcount(Call& call) {
-  call.show_count(select_range(call, 1, range_named(call[0])).range.size());
+  call.show_count(Selection(call, 1, range_named(call[0])).range.size());
 }
 
 void zremrange(Call& call) {
-  auto [members, range] = select_range(call, 1, range_named(call[0]));
-  call.show_count(range.size());
-  if (range.size() == 0) return;
-  members.erase(members.begin() + range.begin, members.begin() + range.end);
-  call.store(1, kSortedSet, encoded(members));
+  Selection selection(call, 1, range_named(call[0]));
+  call.show_count(selection.range.size());
+  selection.set.remove(selection.range);
 }
 
 void zrange(Call& call) {
   const bool stores = call.is(0, "ZRANGESTORE");
   const size_t key = stores ? 2 : 1;
   const RangeOptions options = RangeOptions::of(call, key + 3, stores);
-  auto [members, range] = select_range(call, key, options.by, options.is_reversed);
+  Selection selection(call, key, options.by, options.is_reversed);
+  const Range range = selection.range;
   // Negative numbers become too large: such an offset leaves nothing, and such a count all.
   const size_t skipped = std::min(static_cast<size_t>(options.offset), range.size());
   const size_t count = std::min(static_cast<size_t>(options.count), range.size() - skipped);
-  const auto chosen = std::span(members).subspan(
-      options.is_reversed ? range.end - skipped - count : range.begin + skipped, count);
+  const size_t begin = options.is_reversed ? range.end - skipped - count : range.begin + skipped;
+  if (!stores) selection.set.expect_reply({begin, begin + count});
+  Members chosen = selection.set.members({begin, begin + count});
   if (stores) {
     call.show_count(count);
     return call.replace(1, kSortedSet, encoded(chosen));

@@ -162,15 +162,6 @@ TEST_CASE("script: the cluster keeps all loaded ones, and the newest of the othe
   CHECK(kept[1] == "2");
 }
 
-TEST_CASE("collections: a write beyond the limit changes nothing") {
-  const std::string half(storage::kCollectionBytesMax / 2, 'x');
-  AtomicState state;
-  CHECK(run(call_step({"HSET", "k", "a", half}), state) == ":1\r\n");
-  const AtomicState before = state;
-  CHECK(run(call_step({"HSET", "k", "small", "v", "b", half}), state).starts_with("TOOBIG"));
-  CHECK(state == before);
-}
-
 TEST_CASE("collections: a transaction that goes through too many elements writes nothing") {
   sim::Words words{"RPUSH", "k"};
   words.resize(1'000'000);
@@ -178,7 +169,8 @@ TEST_CASE("collections: a transaction that goes through too many elements writes
   run(call_step(words), state);
   const AtomicState before = state;
   pb::AtomicCommand command;
-  for (int i = 0; i < 100; ++i) *command.add_steps() = call_step({"RPOP", "k"});
+  *command.add_steps() = call_step({"RPOP", "k"});
+  for (int i = 0; i < 100; ++i) *command.add_steps() = call_step({"LPOS", "k", "none"});
   CHECK(apply(command, state, 0).steps(0).error() == kTooMuchWork);
   CHECK(state == before);
 }

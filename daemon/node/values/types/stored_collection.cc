@@ -1,0 +1,176 @@
+#include "daemon/node/values/types/stored_collection.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+namespace torc::node::commands {
+
+namespace tree = storage::tree;
+
+StoredCollection::StoredCollection(Call& call, size_t word, ValueType type)
+    : call_(call), word_(word), type_(type), bytes_(call.value(word, type)) {
+  if (!storage::is_root(bytes_)) {
+    size_ = storage::count_elements(bytes_) / (type == ValueType::kHash ? 2 : 1);
+    return;
+  }
+  map_.emplace(call.key(word).name, bytes_, call.keyspace.pages);
+  size_ = map_->size() / (type == ValueType::kSortedSet ? 2 : 1);
+  report_fault();
+}
+
+void StoredCollection::expect_reply(Range range) {
+  if (!map_) return;
+  const uint64_t content =
+      range == all()
+          ? tree::content_bytes(type_, map_->size(), map_->key_bytes(), map_->value_bytes())
+          : 0;
+  expect_elements(call_, range.size(), content);
+}
+
+AtomicState StoredCollection::copy_of(Call& call, size_t word) {
+  const AtomicState& state = call.key(word).state;
+  if (state.type == ValueType::kString || storage::generation_of(*state.value) == 0) return state;
+  StoredCollection source(call, word, state.type);
+  const auto elements = source.entries({0, source.map_->size()});
+  return {tree::fresh_root(elements, call.keyspace.limits), state.expires_at_ms, state.type};
+}
+
+uint64_t StoredCollection::stored_bytes(Call& call, size_t word) {
+  const AtomicState& state = call.key(word).state;
+  if (state.type == ValueType::kString || !storage::is_root(*state.value))
+    return state.value->size();
+  return state.value->size() + StoredCollection(call, word, state.type).map_->page_bytes();
+}
+
+void StoredCollection::check_element(std::string_view name, std::string_view value) {
+  const auto check = [&](const char* what, size_t bytes, size_t bytes_max) {
+    if (bytes <= bytes_max) return;
+    call_.fail(std::string("TOOBIG ") + what + " has " + std::to_string(bytes) +
+               " bytes, at most " + std::to_string(bytes_max));
+  };
+  check("a field or member", name.size(), storage::kNameBytesMax);
+  check("an element", name.size() + value.size(), storage::kElementBytesMax);
+}
+
+Elements& StoredCollection::flat(size_t count) {
+  if (flat_.size() >= std::min(count, storage::count_elements(bytes_)) && !flat_.empty())
+    return flat_;
+  if (bytes_.empty() || call_.failed()) return flat_;
+  auto elements = storage::decode_collection(bytes_, count);
+  if (elements && (type_ != ValueType::kHash || elements->size() % 2 == 0)) {
+    flat_ = *std::move(elements);
+  } else {
+    call_.fail(kDamagedCollection);
+  }
+  call_.keyspace.work += 2 * flat_.size();
+  call_.limit_work();
+  return flat_;
+}
+
+std::span<const std::string_view> StoredCollection::flat(Range range) {
+  const std::span<const std::string_view> elements = flat(range.end);
+  if (elements.size() < range.end) return {};
+  return elements.subspan(range.begin, range.size());
+}
+
+void StoredCollection::report_fault() {
+  switch (map_->fault()) {
+    case tree::OrderedMap::Fault::kNone:
+      return;
+    case tree::OrderedMap::Fault::kLacksPages:
+      return call_.lack_pages();
+    case tree::OrderedMap::Fault::kDamaged:
+      return call_.fail(kDamagedCollection);
+    case tree::OrderedMap::Fault::kReadsTooMuch:
+      if (call_.keyspace.is_hurried) return call_.cut_short();
+      return call_.refuse("TOOBIG the command would go through more than " +
+                          std::to_string(kRangeBytesMax >> 20) + " MiB of elements");
+  }
+}
+
+bool StoredCollection::spend_descent() {
+  constexpr uint64_t kWorkPerLevel = 40;
+  call_.limit_work();
+  return call_.spend(kWorkPerLevel * (map_->height() + 1));
+}
+
+std::optional<std::string_view> StoredCollection::find_key(std::string_view key) {
+  if (!spend_descent()) return std::nullopt;
+  const std::optional<std::string_view> value = map_->find(key);
+  report_fault();
+  return value;
+}
+
+size_t StoredCollection::rank_of_key(std::string_view key) {
+  if (!spend_descent()) return 0;
+  const size_t rank = map_->rank(key);
+  report_fault();
+  return rank;
+}
+
+std::span<const tree::Entry> StoredCollection::entries(Range ranks) {
+  constexpr uint64_t kWorkPerEntry = 10;
+  if (ranks.size() == 0 || !map_->knows_ranks()) return {};
+  if (ranks == last_ranks_) return last_entries_;
+  call_.keyspace.work += kWorkPerEntry * std::min<uint64_t>(ranks.size(), kAllWorkMax);
+  if (!spend_descent()) return {};
+  const uint64_t allowed =
+      std::min(call_.range_bytes_left,
+               call_.keyspace.is_hurried ? kQuickWorkMax * kBytesPerWork : UINT64_MAX);
+  uint64_t left = allowed;
+  last_ranks_ = ranks;
+  last_entries_ = map_->range(ranks.begin, ranks.end, left);
+  call_.range_bytes_left -= allowed - left;
+  call_.keyspace.work += (allowed - left) / kBytesPerWork;
+  report_fault();
+  return last_entries_;
+}
+
+std::vector<tree::Entry> StoredCollection::entries_at(std::span<const size_t> places,
+                                                      size_t first) {
+  std::vector<Entry> found;
+  if (places.size() == 1 || prefers_lookups(places.size())) {
+    for (const size_t place : places) {
+      for (const Entry& entry : entries({first + place, first + place + 1})) found.push_back(entry);
+    }
+  } else if (!places.empty()) {
+    const auto every = entries({first, first + size_});
+    for (size_t i = 0; i < places.size() && !every.empty(); ++i) found.push_back(every[places[i]]);
+  }
+  return found;
+}
+
+// The cursor is the lowest hash that is still to come, so a step ends between two hashes.
+StoredCollection::ScanStep StoredCollection::scan_names(const ScanOptions& options) {
+  const auto rank_of_hash = [&](uint64_t hash) {
+    if (hash >= tree::kNameHashEnd) return size_;
+    return hash == 0 ? 0 : std::min(rank_of_key(tree::name_key_from(type_, hash)), size_);
+  };
+  const size_t begin = rank_of_hash(options.cursor);
+  const auto first = entries({begin, begin + std::min(options.count, size_ - begin)});
+  if (first.empty()) return {};
+  const uint64_t next = tree::hash_in(type_, first.back().key) + 1;
+  const size_t end = std::max(rank_of_hash(next), begin + first.size());
+  return {entries({begin, end}), end == size_ ? 0 : next};
+}
+
+bool StoredCollection::prefers_rebuild(size_t removed) const {
+  constexpr size_t kFrameBytes = 9;  // of an entry
+  const uint64_t bytes_each = (map_->key_bytes() + kFrameBytes * map_->size()) / size_;
+  return size_ - removed < removed || removed * bytes_each > storage::kRootBytesMax / 4 * 3;
+}
+
+void StoredCollection::store_changes() {
+  if (call_.is_void()) return;
+  if (map_->changed_size() == 0) return call_.put(word_, {});
+  std::string root = map_->changed_root();
+  report_fault();
+  if (map_->height() > 0 && root.size() > storage::kRootBytesMax) {
+    return call_.fail("TOOBIG the changes to the " + std::string(storage::name_of(type_)) +
+                      " would have more than 16 MiB: send fewer at once");
+  }
+  call_.put(word_, {std::move(root), call_.key(word_).state.expires_at_ms, type_});
+}
+
+}  // namespace torc::node::commands

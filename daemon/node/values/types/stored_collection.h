@@ -1,0 +1,83 @@
+// StoredCollection: the collection at a key, flat or a tree, as far as all types read and store it
+// alike. What cannot be read is empty, and makes the call void. A change stores the collection, and
+// ends the object's use and all views into the key's value. Pure.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "daemon/node/values/types/helpers.h"
+#include "storage/tree/layout.h"
+#include "storage/tree/ordered_map.h"
+
+namespace torc::node::commands {
+
+class StoredCollection {
+ public:
+  // Of the key in this word. Fails if it has another type.
+  StoredCollection(Call& call, size_t word, ValueType type);
+
+  // In fields, members or elements.
+  size_t size() const { return size_; }
+  Range all() const { return {0, size_}; }
+  // Whether to look up so many names reads less than to go through all.
+  bool prefers_lookups(size_t count) const { return map_ && count < size_ / 16; }
+  // Fails now if the counts tell that a reply has no room for these elements, whole.
+  void expect_reply(Range range);
+
+  // What another key can hold; pages belong to one key.
+  static AtomicState copy_of(Call& call, size_t word);
+  // Of the value and its pages.
+  static uint64_t stored_bytes(Call& call, size_t word);
+
+ protected:
+  using Entry = storage::tree::Entry;
+
+  struct ScanStep {
+    std::span<const Entry> entries{};
+    uint64_t cursor = 0;
+  };
+
+  // Fails if they are too large to be stored.
+  void check_element(std::string_view name, std::string_view value);
+
+  // ---- If it is flat
+
+  // At least the first so many, if it has them.
+  Elements& flat(size_t count = SIZE_MAX);
+  std::span<const std::string_view> flat(Range range);
+
+  // ---- If it is a tree
+
+  std::optional<std::string_view> find_key(std::string_view key);
+  size_t rank_of_key(std::string_view key);
+  // By their ranks in the map. They last until the next call.
+  std::span<const Entry> entries(Range ranks);
+  // Those at these places behind the rank `first`.
+  std::vector<Entry> entries_at(std::span<const size_t> places, size_t first = 0);
+  // About so many names, from the cursor on.
+  ScanStep scan_names(const ScanOptions& options);
+  // Whether to store the other elements anew, rather than note the removal of so many.
+  bool prefers_rebuild(size_t removed) const;
+  void store_changes();
+
+  Call& call_;
+  const size_t word_;
+  const ValueType type_;
+  const std::string_view bytes_;
+  std::optional<storage::tree::OrderedMap> map_;  // none: it is flat
+  Elements flat_;
+
+ private:
+  // Passes the map's fault on to the call.
+  void report_fault();
+  bool spend_descent();
+
+  size_t size_ = 0;
+  Range last_ranks_;  // a command often shows the elements that it removes
+  std::vector<Entry> last_entries_;
+};
+
+}  // namespace torc::node::commands

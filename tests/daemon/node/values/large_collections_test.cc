@@ -1,0 +1,331 @@
+// Collections in pages answer as flat ones do, whose replies tests/integration/compare_test
+// compares with those of Redis.
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <array>
+#include <random>
+#include <set>
+#include <sstream>
+#include <string>
+#include <vector>
+
+#include "daemon/node/values/steps.h"
+#include "tests/sim/calls.h"
+#include "tests/storage/tree/page_store.h"
+
+namespace torc::node::large_collections_test {
+namespace {
+
+using sim::Words;
+using storage::TreeLimits;
+
+constexpr std::array kKeyNames = {"h1", "h2", "l1", "l2", "s1", "s2", "x1", "z1", "z2"};
+
+// Runs steps as a coordinator does.
+struct Database {
+  explicit Database(const TreeLimits& tree_limits) : limits(tree_limits) {
+    for (const char* const name : kKeyNames) keys.push_back({.name = name});
+  }
+
+  std::string run_step(const pb::AtomicStep& step) {
+    pb::AtomicCommand command;
+    *command.add_steps() = step;
+    for (runs = 1;; ++runs) {
+      const std::vector<Key> before = keys;
+      Keyspace keyspace{.keys = keys, .is_hurried = is_hurried, .pages = &store, .limits = limits};
+      const pb::AtomicOutcome outcome = apply(command, keyspace);
+      work = keyspace.work;
+      if (!keyspace.lacks_pages && !keyspace.is_cut_short)
+        return outcome.steps(0).error() + outcome.steps(0).value();
+      REQUIRE(std::ranges::equal(keys, before, {}, &Key::state, &Key::state));
+      if (keyspace.is_cut_short) return "cut short";
+      REQUIRE(!store.wished.empty());
+      store.fetch();
+    }
+  }
+  std::string run(const Words& words) { return run_step(sim::call_step(words)); }
+  Words ask(const Words& words) { return sim::words_in(run(words)); }
+
+  void settle() {
+    for (Key& key : keys) {
+      if (key.state.value) store.settle(std::string(key.name), *key.state.value);
+    }
+  }
+  void forget_pages() {
+    store.has_all = false;
+    store.fetched.clear();
+    store.wished.clear();
+  }
+  const std::string& value(std::string_view name) {
+    return *std::ranges::find(keys, name, &Key::name)->state.value;
+  }
+  // The command with the numbers from 0 on, each so many times.
+  void fill(Words words, size_t count, size_t times = 1) {
+    for (size_t i = 0; i < count; ++i) words.insert(words.end(), times, std::to_string(i));
+    REQUIRE(run(words) == ":" + std::to_string(count) + "\r\n");
+    settle();
+  }
+
+  TreeLimits limits;
+  std::vector<Key> keys;
+  storage::PageStore store;
+  bool is_hurried = false;
+  size_t runs = 0;
+  uint64_t work = 0;
+};
+
+// h, l, s, z: a key of that type. k: any key. x1 has one score only. m: a name, n: an index,
+// c: a count, f: a score, b: a bound of scores, x: one of names. * repeats the rest.
+// clang-format off
+constexpr std::array kPatterns = std::to_array<const char*>({
+    "HSET h * m n", "HSET h * m n", "HSETNX h m n", "HDEL h * m", "HMGET h * m", "HGETALL h",
+    "HKEYS h", "HVALS h", "HLEN h", "HEXISTS h m", "HSTRLEN h m", "HINCRBY h m n",
+    "HINCRBYFLOAT h m f", "HRANDFIELD h 100", "RPUSH l * m", "RPUSH l * m", "LPUSH l * m",
+    "LPUSHX l m", "LPOP l", "RPOP l", "LPOP l c", "RPOP l c", "LMPOP 2 l l RIGHT COUNT c",
+    "LMOVE l l LEFT RIGHT", "RPOPLPUSH l l", "LLEN l", "LINDEX l n", "LSET l n m", "LRANGE l n n",
+    "LTRIM l c -2", "LTRIM l n n", "LINSERT l BEFORE m m", "LINSERT l AFTER m m", "LREM l n m",
+    "LPOS l m", "LPOS l m RANK n COUNT c MAXLEN 30", "SADD s * m", "SADD s * m", "SREM s * m",
+    "SMISMEMBER s * m", "SMEMBERS s", "SCARD s", "SISMEMBER k m", "SMOVE s s m", "SUNION s s",
+    "SINTER s s", "SDIFF s s", "SUNIONSTORE s s s", "SINTERSTORE s s s", "SDIFFSTORE s s s",
+    "SINTERCARD 2 s s", "SRANDMEMBER s 100", "ZADD z * f m", "ZADD z * f m", "ZADD z GT CH * f m",
+    "ZADD z XX * f m", "ZINCRBY z f m", "ZREM z * m", "ZMSCORE z * m", "ZRANK z m", "ZREVRANK z m",
+    "ZCARD z", "ZCOUNT z b b", "ZRANGE z n n WITHSCORES", "ZREVRANGE z n n",
+    "ZRANGEBYSCORE z b b LIMIT c n", "ZREVRANGEBYSCORE z b b WITHSCORES", "ZPOPMIN z",
+    "ZPOPMAX z c", "ZMPOP 2 z z MIN COUNT c", "ZREMRANGEBYRANK z n n", "ZREMRANGEBYSCORE z b b",
+    "ZRANGESTORE z z n n", "ZUNIONSTORE z 2 z s", "ZINTER 2 z z WITHSCORES", "ZDIFF 2 z s",
+    "ZINTERCARD 2 s z", "ZADD x1 * 1 m", "ZRANGEBYLEX x1 x x", "ZLEXCOUNT x1 x x",
+    "ZREVRANGEBYLEX x1 x x", "ZREMRANGEBYLEX x1 x x", "SORT k ALPHA", "COPY h h REPLACE",
+    "COPY z z REPLACE", "RENAME l l", "RENAME s s", "HGET k m", "TYPE k"});
+// clang-format on
+
+std::string random_word(const std::string& kind, std::mt19937_64& random) {
+  const auto number = [&](int low, int high) {
+    return std::to_string(low + static_cast<int>(random() % static_cast<uint64_t>(high - low + 1)));
+  };
+  const auto one_of = [&](const Words& words) { return words[random() % words.size()]; };
+  if (kind == "h" || kind == "l" || kind == "s" || kind == "z") return kind + number(1, 2);
+  if (kind == "k") return one_of({"h1", "l1", "s1", "z1"});
+  if (kind == "m") return random() % 30 == 0 ? std::string(random() % 2 * 70, 'm') : number(0, 60);
+  if (kind == "n") return number(-25, 25);
+  if (kind == "c") return number(0, 5);
+  if (kind == "f") return random() % 9 == 0 ? one_of({"inf", "-inf", "0.5"}) : number(-9, 9);
+  if (kind == "b") return one_of({"", "("}) + one_of({random_word("f", random), "-0"});
+  if (kind == "x")
+    return random() % 5 == 0 ? one_of({"-", "+"}) : one_of({"[", "("}) + number(0, 60);
+  return kind;
+}
+
+Words random_command(std::mt19937_64& random) {
+  std::istringstream pattern(kPatterns[random() % kPatterns.size()]);
+  const Words kinds(std::istream_iterator<std::string>(pattern), {});
+  const auto star = std::ranges::find(kinds, "*");
+  Words words;
+  for (auto kind = kinds.begin(); kind != star; ++kind) words.push_back(random_word(*kind, random));
+  for (uint64_t left = star != kinds.end() ? 1 + random() % 25 : 0; left > 0; --left) {
+    for (auto kind = star + 1; kind != kinds.end(); ++kind)
+      words.push_back(random_word(*kind, random));
+  }
+  return words;
+}
+
+// Where Redis promises no order, the names are sorted.
+std::string comparable(const std::string& command, const std::string& reply) {
+  static const std::set<std::string> unordered = {"HGETALL",    "HKEYS",    "HVALS",
+                                                  "HRANDFIELD", "SMEMBERS", "SRANDMEMBER"};
+  if (!unordered.contains(command) || !reply.starts_with('*')) return reply;
+  const Words words = sim::words_in(reply);
+  std::multiset<std::string> sorted;
+  for (size_t i = 0; i < words.size(); ++i)
+    sorted.insert(command == "HGETALL" ? words[i / 2 * 2] + "=" + words[i] : words[i]);
+  std::string text;
+  for (const std::string& word : sorted) text += word + " ";
+  return text;
+}
+
+TEST_CASE("large collections: random commands answer as on flat ones") {
+  for (uint64_t seed = 0; seed < 4; ++seed) {
+    std::mt19937_64 random(seed);
+    Database flat({.flat_bytes = storage::kCollectionBytesMax});
+    Database paged(TreeLimits::tiny());
+    for (int i = 0; i < 2500; ++i) {
+      const Words words = random_command(random);
+      std::string text;
+      for (const std::string& word : words) text += word + " ";
+      INFO("seed ", seed, ", command ", i, ": ", text);
+      if (random() % 4 == 0) paged.forget_pages();
+      REQUIRE(comparable(words[0], paged.run(words)) == comparable(words[0], flat.run(words)));
+      if (random() % 3 == 0) paged.settle();
+    }
+    CHECK(flat.store.written == 0);
+    CHECK(paged.store.written > 1000);
+  }
+}
+
+TEST_CASE("large collections: a scan meets each lasting name once, while others come and go") {
+  for (const auto& [add, remove, scan, stride] :
+       {std::tuple("HSET", "HDEL", "HSCAN", 2), std::tuple("SADD", "SREM", "SSCAN", 1),
+        std::tuple("ZADD", "ZREM", "ZSCAN", 2)}) {
+    Database database(TreeLimits::tiny());
+    database.fill({add, "x1"}, 200, stride);
+    database.forget_pages();
+    std::multiset<int> met;
+    std::string cursor = "0";
+    int steps = 0;
+    do {
+      const Words step = database.ask({scan, "x1", cursor, "COUNT", "7"});
+      cursor = step[0];
+      REQUIRE(std::stoull(cursor) < uint64_t{1} << 53);
+      for (size_t i = 1; i < step.size(); i += stride) met.insert(std::stoi(step[i]));
+      Words added{add, "x1"};
+      added.insert(added.end(), stride, std::to_string(1000 + ++steps));
+      database.run(added);
+      database.run({remove, "x1", std::to_string(100 + steps)});
+      database.settle();
+    } while (cursor != "0");
+    CHECK(steps > 20);
+    for (int i = 0; i < 100; ++i) REQUIRE(met.count(i) == 1);
+  }
+}
+
+TEST_CASE("large collections: random picks are members, and SPOP takes each once") {
+  Database database(TreeLimits::tiny());
+  database.fill({"SADD", "s1"}, 100);
+  database.fill({"ZADD", "z1"}, 100, 2);
+  database.fill({"HSET", "h1"}, 100, 2);
+  database.forget_pages();
+  for (const char* const count : {"3", "-3", "50"}) {
+    for (const Words& picked : {database.ask({"ZRANDMEMBER", "z1", count, "WITHSCORES"}),
+                                database.ask({"HRANDFIELD", "h1", count, "WITHVALUES"})}) {
+      REQUIRE(picked.size() == 2 * static_cast<size_t>(std::abs(std::stoi(count))));
+      for (size_t i = 0; i < picked.size(); i += 2) CHECK(picked[i] == picked[i + 1]);
+    }
+  }
+  std::set<std::string> taken;
+  for (const char* const count : {"1", "3", "60", "60"}) {
+    for (const std::string& member : database.ask({"SPOP", "s1", count}))
+      CHECK(taken.insert(member).second);
+  }
+  CHECK(taken.size() == 100);
+  CHECK(database.run({"EXISTS", "s1"}) == ":0\r\n");
+}
+
+TEST_CASE("large collections: a command asks for the pages of a level together") {
+  Database database({.flat_bytes = 16, .page_bytes = 1024, .buffer_bytes = 512});
+  database.fill({"HSET", "h1"}, 3000, 2);
+  database.fill({"SADD", "s1"}, 3000);
+  database.fill({"SADD", "s2"}, 3000);
+  database.fill({"ZADD", "z1"}, 3000, 2);
+  database.run({"SADD", "x1", "7", "none"});
+  Words fields{"HMGET", "h1"};
+  for (int i = 0; i < 200; ++i) fields.push_back(std::to_string(i));
+  for (const Words& words : {fields, Words{"HGETALL", "h1"}, Words{"SUNION", "s1", "s2"},
+                             Words{"ZRANGE", "z1", "0", "-1"}, Words{"COPY", "z1", "z2"}}) {
+    database.forget_pages();
+    database.run(words);
+    CHECK(database.store.fetched.size() > 40);
+    CHECK(database.runs <= 6);
+  }
+  for (const Words& words :
+       {Words{"ZRANGEBYSCORE", "z1", "2000", "2001"}, Words{"SINTER", "s1", "x1"},
+        Words{"ZINTER", "2", "z1", "x1"}, Words{"ZREMRANGEBYRANK", "z1", "2", "-1"}}) {
+    database.forget_pages();
+    CHECK(!database.ask(words).empty());
+    CHECK(database.store.fetched.size() <= 10);
+  }
+  CHECK_FALSE(storage::generation_of(database.value("z1")));
+}
+
+TEST_CASE("large collections: a hash keeps the order of 128 short fields") {
+  Database database({});
+  Words fields;
+  for (int i = 0; i < 128; ++i) {
+    fields.push_back(std::to_string(100 + i) + std::string(61, 'f'));
+    database.run({"HSET", "h1", fields.back(), std::string(64, 'v')});
+  }
+  CHECK(database.ask({"HKEYS", "h1"}) == fields);
+  database.run({"HSET", "h1", "one more", "v"});
+  CHECK(storage::is_root(database.value("h1")));
+}
+
+TEST_CASE("large collections: insertions in the middle keep a list small") {
+  Database database({.flat_bytes = 16});
+  database.run({"RPUSH", "l1", "first element", "0", "last element"});
+  for (int i = 1; i < 1500; ++i) {
+    database.run({"LINSERT", "l1", i % 2 == 0 ? "BEFORE" : "AFTER", std::to_string(i - 1),
+                  std::to_string(i)});
+    database.settle();
+  }
+  CHECK(database.ask({"LRANGE", "l1", "750", "751"}) == Words{"1498", "1499"});
+  CHECK(std::stoul(database.ask({"MEMORY", "USAGE", "l1"})[0]) < 1500 * 80);
+}
+
+TEST_CASE("large collections: what takes long is cut short before a page is read") {
+  Database database({});
+  database.fill({"RPUSH", "l1"}, 30'000);
+  database.forget_pages();
+  database.is_hurried = true;
+  CHECK(database.run({"LRANGE", "l1", "0", "-1"}) == "cut short");
+  CHECK(database.run({"RENAME", "l1", "l2"}) == "cut short");
+  CHECK(database.run_step(
+            sim::script_step("redis.call('SET', 'x1', 1) return redis.pcall('LRANGE', 'l1', 0, -1)",
+                             {"l1", "x1"})) == "cut short");
+  CHECK(database.store.wished.empty());
+  CHECK(database.ask({"RPOP", "l1"}) == Words{"29999"});
+  CHECK(database.work < 1000);
+}
+
+TEST_CASE("large collections: what is beyond a limit is refused at once, and changes nothing") {
+  Database database({});
+  const std::string large(6 << 20, 'v');
+  for (int i = 0; i < 3; ++i) {
+    database.run({"RPUSH", "l1", large});
+    database.settle();
+  }
+  const std::string root = database.value("l1");
+  CHECK(root.size() < 200);
+  CHECK(database.run({"RPUSH", "l1", large, large, large}).starts_with("TOOBIG the changes"));
+  CHECK(
+      database.run({"RPUSH", "l1", std::string(kValueBytesMax, 'v')}).starts_with("TOOBIG an el"));
+  CHECK(database.run({"SADD", "s1", large}).starts_with("TOOBIG a field or member"));
+  database.forget_pages();
+  CHECK(database.run({"LRANGE", "l1", "0", "-1"}) == kTooMuch);
+  CHECK(database.runs == 1);
+  CHECK(database.value("l1") == root);
+
+  database.run({"SADD", "s1", large.substr(0, 3 << 20)});
+  database.settle();
+  database.forget_pages();
+  Words all{"SUNIONSTORE", "s2"};
+  all.resize(100, "s1");
+  CHECK(database.run(all) == "TOOBIG the command would go through more than 256 MiB of elements");
+  CHECK(database.runs == 1);
+}
+
+TEST_CASE("large collections: a walk gives what makes the collection anew, in batches") {
+  for (const auto& [add, type, read] :
+       {std::tuple("HSET", ValueType::kHash, Words{"HGETALL", "x1"}),
+        std::tuple("RPUSH", ValueType::kList, Words{"LRANGE", "x1", "0", "-1"}),
+        std::tuple("SADD", ValueType::kSet, Words{"SMEMBERS", "x1"}),
+        std::tuple("ZADD", ValueType::kSortedSet,
+                   Words{"ZRANGE", "x1", "0", "-1", "WITHSCORES"})}) {
+    Database source({});
+    source.fill({add, "x1"}, 2500,
+                type == ValueType::kHash || type == ValueType::kSortedSet ? 2 : 1);
+    Database target({});
+    size_t batches = 0;
+    const char* const command = add;
+    const auto take = [&](Words words) {
+      words.insert(words.begin(), {command, "x1"});
+      target.run(words);
+      ++batches;
+      return Status();
+    };
+    CHECK(storage::walk_collection(type, "x1", source.value("x1"), source.store, take).ok());
+    CHECK(batches == 3);
+    CHECK((target.run(read) == source.run(read)));
+  }
+}
+
+}  // namespace
+}  // namespace torc::node::large_collections_test
