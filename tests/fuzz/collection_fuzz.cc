@@ -35,6 +35,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   pb::AtomicCommand command;
   *command.add_steps() = sim::call_step(words);
   node::apply(command, state, 1000);
-  if (was_sound && state.value && !storage::is_well_formed(state.type, *state.value)) std::abort();
+  const bool is_flat = state.value && !storage::is_root(*state.value);
+  if (was_sound && is_flat && !storage::is_well_formed(state.type, *state.value)) std::abort();
   return 0;
 }

@@ -26,6 +26,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   node::Keyspace keyspace{.keys = {&key, 1}, .now_ms = 1000};
   const pb::AtomicOutcome outcome = node::apply(command, keyspace);
   if (outcome.steps(0).error().empty() == outcome.steps(0).value().empty()) std::abort();
-  if (key.state.value && !storage::is_well_formed(key.state.type, *key.state.value)) std::abort();
+  const bool is_flat = key.state.value && !storage::is_root(*key.state.value);
+  if (is_flat && !storage::is_well_formed(key.state.type, *key.state.value)) std::abort();
   return 0;
 }

@@ -54,6 +54,8 @@ class Run {
     if (sandbox_.limit_met() != nullptr) {
       error_ = sandbox_.limit_met();
       keyspace_.is_cut_short = keyspace_.is_hurried;
+    }
+    if (sandbox_.limit_met() != nullptr || keyspace_.is_cut_short) {
       if (before_) std::ranges::move(*before_, keyspace_.keys.begin());
       keyspace_.publications.resize(published_);
     }
