@@ -13,7 +13,6 @@ constexpr char kData = 'd';
 constexpr char kMeta = 'm';
 constexpr char kSummary = 's';
 constexpr char kTyped = 't';
-constexpr size_t kDataPrefixBytes = kPartitionPrefixBytes + sizeof(uint32_t);
 
 void append_big_endian(std::string& out, uint32_t number) {
   for (int shift = 24; shift >= 0; shift -= 8) out.push_back(static_cast<char>(number >> shift));

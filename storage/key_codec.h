@@ -29,6 +29,8 @@ inline bool is_reserved(std::string_view key) {
 
 // What the keys of a partition, and only these, begin with.
 constexpr size_t kPartitionPrefixBytes = 1 + sizeof(uint32_t);
+// What stands before a key in its data_key().
+constexpr size_t kDataPrefixBytes = kPartitionPrefixBytes + sizeof(uint32_t);
 
 struct KeyRange {
   std::string begin;  // inclusive

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "storage/key_codec.h"
+#include "storage/placed_keys.h"
 #include "storage/reconcile.h"
 
 namespace torc::storage {
@@ -19,6 +20,11 @@ uint64_t record_hash(std::string_view engine_key, std::string_view encoded, Reco
   if (std::exchange(record.is_shed, false)) encoded = header = encode(record);
   const uint64_t key_hash = XXH3_64bits(engine_key.data(), engine_key.size());
   return XXH3_64bits_withSeed(encoded.data(), encoded.size() - record.value.size(), key_hash);
+}
+
+void note_leftover(Leftovers& leftovers, std::string key, uint64_t hlc) {
+  uint64_t& newest = leftovers[std::move(key)];
+  newest = std::max(newest, hlc);
 }
 
 }  // namespace
@@ -35,6 +41,12 @@ void PartitionDigest::add(uint32_t position, std::string_view engine_key, std::s
     first_expiry_ms = std::min(first_expiry_ms, expiry);
   if (!record.is_live(now_ms)) dead_bytes += engine_key.size() + encoded.size();
   if (can_shed(record, now_ms)) expired_bytes += record.value.size();
+  const std::string_view key = engine_key.substr(std::min(kDataPrefixBytes, engine_key.size()));
+  if (!record.lock.empty() || (!record.tombstone && is_decision_key(key))) {
+    note_leftover(leftovers, std::string(key), record.version.hlc);
+  } else if (!record.tombstone && is_page_key(key)) {
+    note_leftover(leftovers, page_key(generation_of_page(key), 0), record.version.hlc);
+  }
   if (is_garbage(record, mark)) {
     leaf.garbage += hash;
     ++garbage;
@@ -62,6 +74,7 @@ void PartitionDigest::add(const PartitionDigest& other) {
   old += other.old;
   dead_bytes += other.dead_bytes;
   expired_bytes += other.expired_bytes;
+  for (const auto& [key, hlc] : other.leftovers) note_leftover(leftovers, key, hlc);
 }
 
 uint64_t leaf_begin(size_t leaf, size_t leaves) {

@@ -5,12 +5,18 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <string>
 #include <string_view>
 #include <vector>
 
 #include "storage/garbage.h"
 
 namespace torc::storage {
+
+// What may need to be finished or deleted, with its newest version (HLC): the keys of intents and
+// decisions, and for the pages of each generation the key of its page 0.
+using Leftovers = std::map<std::string, uint64_t>;
 
 struct PartitionDigest {
   struct Leaf {
@@ -33,6 +39,7 @@ struct PartitionDigest {
   uint64_t old = 0;            // as a leaf, of all records at or below the mark's version
   uint64_t dead_bytes = 0;     // of records that are deleted or expired
   uint64_t expired_bytes = 0;  // of values that can be shed
+  Leftovers leftovers{};
 
   // REQUIRES: there are leaves. `record` is what `encoded` holds.
   void add(uint32_t position, std::string_view engine_key, std::string_view encoded,

@@ -32,7 +32,8 @@ constexpr size_t kFixedBytesMax = kFixedBytesMin + 17;
 const char* nonsense_in(const RecordView& record) {
   if (!record.version) return "no version";
   if (record.type > ValueType::kSortedSet) return "no known type";
-  if (record.tombstone && (!record.value.empty() || record.expiry_ms != 0 || record.is_shed ||
+  if (record.tombstone && ((!record.value.empty() && record.lock.empty()) ||
+                           record.expiry_ms != 0 || record.is_shed ||
                            record.type != ValueType::kString)) {
     return "a tombstone with a value";
   }
@@ -101,7 +102,7 @@ bool is_bare_value(std::string_view encoded) {
   return encoded[0] == 0 ? (encoded[1] & ~(kHasType | kHasLog)) == 0 : is_old_bare_value(encoded);
 }
 
-std::string encode(const RecordView& record) {
+std::string encode(const RecordView& record, size_t more_bytes) {
   if (record.old) return encode_old(record);
   if (!record.version) return {};
   assert(nonsense_in(record) == nullptr && record.log.size() <= UINT16_MAX &&
@@ -114,7 +115,7 @@ std::string encode(const RecordView& record) {
       flag(!record.causal.empty(), kHasCausal));
   std::string out;
   out.reserve(kFixedBytesMax + record.log.size() + record.lock.size() + record.causal.size() +
-              record.value.size());
+              record.value.size() + more_bytes);
   out.push_back(0);
   append_fixed(out, flags);
   append_fixed(out, record.version);

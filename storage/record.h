@@ -21,15 +21,14 @@ enum class ValueType : uint8_t { kString, kHash, kList, kSet, kSortedSet };
 struct RecordView {
   Version version = {};         // zero: the key is absent
   bool tombstone = false;       // no plain value; a causal key may still live, which is_key() tells
-  std::string_view value = {};  // empty for a tombstone
+  std::string_view value = {};  // empty for a tombstone that is no intent
   uint64_t expiry_ms = 0;       // since the Unix epoch; 0: never
   std::string_view causal = {};  // an encoded CausalValue (causal.h), beside a tombstone
   std::string_view log = {};     // the writes that it descends from; means nothing to storage
   // The value had expired, and its bytes were dropped (garbage.h). It is never live.
   bool is_shed = false;
   ValueType type = ValueType::kString;
-  // Names the transaction that holds the key. Until it lets go, the record neither expires nor is
-  // garbage.
+  // It is an intent (intent.h). Until that is resolved, it neither expires nor is garbage.
   std::string_view lock = {};
   std::optional<OldForm> old = {};  // it was written in format 1, 2 or 3
 
@@ -59,7 +58,7 @@ bool is_bare_value(std::string_view encoded);
 
 // Equal records give equal bytes; the empty record gives the empty string.
 // REQUIRES: the record is one that parse() accepts (no value bytes in a tombstone or without a
-// version ...).
-std::string encode(const RecordView& record);
+// version ...). The string has room for so many more bytes.
+std::string encode(const RecordView& record, size_t more_bytes = 0);
 
 }  // namespace torc::storage

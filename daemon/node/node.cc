@@ -418,7 +418,8 @@ void Node::Impl::follow_up() {
   do {
     scanner_.follow_up();
     repairer_.follow_up();
-  } while (take_own_messages() || runtime_.permits.grant() || run_inner_requests());
+  } while (take_own_messages() || runtime_.permits.grant() ||
+           coordinator_.serve_requesters() || run_inner_requests());
   broker_.follow_up();
   time_desk_.follow_up();
   const NodeMetrics& counted = runtime_.metrics;
@@ -436,8 +437,7 @@ bool Node::Impl::take_own_messages() {
 
 bool Node::Impl::run_inner_requests() {
   InnerRequests& inner = runtime_.inner;
-  if (inner.is_idle() && !coordinator_.has_locked()) return false;
-  for (CommandOutcome& locked : coordinator_.take_locked()) resolver_.on_locked(std::move(locked));
+  if (inner.is_idle()) return false;
   inner.pass_replies_on();
   for (InnerRequests::Asked& asked : inner.take_asked())
     run(asked.id, asked.request, asked.deadline);
@@ -525,7 +525,6 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
     flaps_.start(state_.restarts());
     stalls_.start();
     autopilot_.start();
-    sweeper_.start();
   } else {
     interval_clock_.on_view_changed();
     service_.look();

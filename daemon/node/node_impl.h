@@ -15,6 +15,7 @@
 #include "daemon/node/coordinator/flusher.h"
 #include "daemon/node/coordinator/redialer.h"
 #include "daemon/node/coordinator/scanner.h"
+#include "daemon/node/coordinator/transaction_queue.h"
 #include "daemon/node/epochs/agreement_link.h"
 #include "daemon/node/epochs/autopilot.h"
 #include "daemon/node/epochs/bootstrap.h"
@@ -63,9 +64,6 @@
 #include "daemon/node/time/expiry_clock.h"
 #include "daemon/node/time/interval_clock.h"
 #include "daemon/node/time/time_desk.h"
-#include "daemon/node/transactions/lock_resolver.h"
-#include "daemon/node/transactions/slot_sweeper.h"
-#include "daemon/node/transactions/transaction_desk.h"
 
 #include "daemon/node/node.h"
 
@@ -171,7 +169,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   bool is_member() const { return cluster_.view != nullptr; }
   size_t operations_running() const {
     return coordinator_.running() + stand_ins_.running() + scanner_.running() + status_.running() +
-           changes_.running() + backups_.running() + time_desk_.running() + resolver_.running() +
+           changes_.running() + backups_.running() + time_desk_.running() +
            transactions_.running() + flusher_.running() + broker_.running() + scripts_.running() +
            tags_.running();
   }
@@ -250,9 +248,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   Pages pages_{runtime_, cluster_, time_, expiry_clock_, links_, redialer_, *this};
   Scanner scanner_{runtime_, cluster_, pages_};
   Flusher flusher_{runtime_};
-  LockResolver resolver_{runtime_, coordinator_};
-  TransactionDesk transactions_{runtime_, cluster_, time_, expiry_clock_, coordinator_};
-  SlotSweeper sweeper_{runtime_, cluster_};
+  TransactionQueue transactions_{coordinator_.context()};
   Broker broker_{runtime_, cluster_};
   ScriptDesk scripts_{runtime_, cluster_, broker_};
   const Propose propose_ = [this](Proposal proposal) { proposer_.propose(std::move(proposal)); };

@@ -20,8 +20,8 @@ constexpr std::array<const char*, node::kRules> kRuleNames = {
     "unknown-after-set", "floor", "repair-from-majority", "settle-merged", "ask-after-absent",
     "end-is-written",
     "renew-in-time", "hold-all", "reads-wait", "check-unchanged", "retry-under-hold", "steady-reads",
-    "prefer-bytes", "lock-blocks-writes", "read-asks-decision", "abort-first",
-    "own-lock-only", "keep-decision", "lock-holds-expiry"};
+    "prefer-bytes", "validate-written", "validate-read", "wait-for-decision", "abort-is-written",
+    "keep-decision", "read-twice", "pages-first", "checkpoint-agreed", "fence-generation"};
 // clang-format on
 constexpr size_t kNodes = 4;
 constexpr double kMinutes = 0.2;

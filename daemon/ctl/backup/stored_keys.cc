@@ -5,21 +5,19 @@
 
 #include "storage/causal.h"
 #include "storage/collection.h"
-#include "storage/decision_slots.h"
+#include "storage/intent.h"
+#include "storage/placed_keys.h"
 
 namespace torc::ctl {
 
 StoredKeys::Outcome StoredKeys::add(std::string_view key, const storage::RecordView& record) {
   if (storage::is_reserved(key)) {
-    if (storage::is_slot_key(key)) note_decision(record.value);
-    if (storage::is_staged_key(key)) staged_.emplace(key, record.value);
+    if ((storage::is_decision_key(key) || storage::is_old_decision_key(key)) && is_key(record))
+      decisions_.emplace(key, record.value);
     return {};
   }
   if (!record.lock.empty()) {
-    Locked& locked = locked_[std::string(key)] = {std::string(record.lock), {}};
-    if (!record.tombstone) locked.before.set_value(std::string(record.value));
-    locked.before.set_type(std::to_underlying(record.type));
-    locked.before.set_expires_at_ms(record.expiry_ms);
+    intents_.emplace(key, storage::encode(record));
     return {};
   }
   if (!record.is_live(0)) return {};
@@ -31,30 +29,15 @@ StoredKeys::Outcome StoredKeys::add(std::string_view key, const storage::RecordV
   return visitor_(found);
 }
 
-void StoredKeys::note_decision(std::string_view value) {
-  pb::Decision decision;
-  if (!decision.ParseFromArray(value.data(), static_cast<int>(value.size())) ||
-      decision.state() != pb::Decision::COMMITTED) {
-    return;
-  }
-  for (const pb::Decision::Key& key : decision.keys()) {
-    if (key.has_written()) committed_[{decision.lock(), key.name()}] = key;
-  }
-}
-
 StoredKeys::Outcome StoredKeys::finish() {
-  for (const auto& [key, locked] : locked_) {
-    const auto committed = committed_.find({locked.lock, key});
-    pb::Written state = committed != committed_.end() ? committed->second.written() : locked.before;
-    if (committed != committed_.end() && !committed->second.staged_at().empty()) {
-      auto staged = staged_.extract(committed->second.staged_at());
-      if (staged.empty()) return std::unexpected("a value of a committed transaction is missing");
-      state.set_value(std::move(staged.mapped()));
-    }
-    if (!state.has_value()) continue;
-    const auto type = static_cast<storage::ValueType>(state.type());
-    if (Outcome visited = visit(key, state.value(), type, state.expires_at_ms()); !visited)
-      return visited;
+  for (const auto& [key, encoded] : intents_) {
+    const storage::RecordView intent = *storage::RecordView::parse(encoded);
+    const auto found = decisions_.find(storage::decision_key_of(intent));
+    std::optional<std::string_view> decision;
+    if (found != decisions_.end()) decision = found->second;
+    std::string value;
+    if (Outcome added = add(key, storage::resolved(key, intent, decision, value)); !added)
+      return added;
   }
   return {};
 }

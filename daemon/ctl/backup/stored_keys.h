@@ -1,4 +1,4 @@
-// StoredKeys: turns the records of a store into the keys of clients. A key that a transaction holds
+// StoredKeys: turns the records of a store into the keys of clients. A key that holds an intent
 // comes at the end, when all decisions were seen: with its new value if that has committed, else
 // with the old one.
 #pragma once
@@ -10,7 +10,6 @@
 #include <string_view>
 
 #include "daemon/ctl/backup/backup_reader.h"
-#include "daemon/node/base/peer.pb.h"
 #include "storage/record.h"
 
 namespace torc::ctl {
@@ -27,20 +26,13 @@ class StoredKeys {
   Outcome finish();
 
  private:
-  struct Locked {
-    std::string lock;
-    pb::Written before;
-  };
-
-  void note_decision(std::string_view value);
   Outcome visit(std::string_view key, std::string_view value, storage::ValueType type,
                 uint64_t expires_at_ms);
 
   const uint64_t lead_ms_;
   const BackupReader::Visitor& visitor_;
-  std::map<std::string, Locked> locked_;                                        // by key
-  std::map<std::pair<std::string, std::string>, pb::Decision::Key> committed_;  // by lock and key
-  std::map<std::string, std::string> staged_;
+  std::map<std::string, std::string> intents_;    // encoded, by key
+  std::map<std::string, std::string> decisions_;  // their values, by key
 };
 
 }  // namespace torc::ctl

@@ -6,6 +6,7 @@
 #include <cstdint>
 
 #include "daemon/node/base/request.h"
+#include "storage/placed_keys.h"
 #include "storage/request.h"
 
 namespace torc::node {
@@ -14,9 +15,9 @@ namespace torc::node {
 constexpr size_t kBatchEntriesMax = 256;
 constexpr size_t kBatchBytesMax = 64 << 10;
 
-// The largest value and its head. An older format could keep 4 MiB of siblings and a log of 256 KiB
-// beside it. With the largest key it fits a frame.
-constexpr size_t kRecordBytesMax = kValueBytesMax + (4 << 20) + (512 << 10);
+// An intent with two of the largest values, and its head. With the largest key it fits a frame.
+constexpr size_t kRecordBytesMax = 2 * kValueBytesMax + (512 << 10);
+constexpr size_t kStoredKeyBytesMax = kKeyBytesMax + storage::kPlacedKeyBytes;
 
 // Names one round of one attempt, so that late replies count for no other.
 using RoundId = uint64_t;
@@ -28,7 +29,8 @@ enum class Verb : uint8_t {
   kRelease,  // likewise
   kCheck,    // releases, and is refused if a store would be
   kStore,    // obeys the promise
-  kSettle,   // the same, and changes nothing, so it may use the disk's reserve
+  kIntend,   // the same, and keeps the lock for another lease
+  kSettle,   // obeys the promise, and changes nothing, so it may use the disk's reserve
   kWeak,     // passes any promise: the last writer wins
   kRepair,   // passes any promise: a majority holds the record
 };
@@ -43,7 +45,7 @@ struct RequestHead {
   RoundId round = 0;
   // kRead: a count of the owner's writes, after which the key is to be steady; 0: none.
   // kAsk, kRenew, kRelease, kCheck: the ballot (HLC).
-  // kStore, kSettle: it builds on a value that expires then, and is refused if that is past for
+  // kStore, kIntend, kSettle: it builds on a value that expires then, and is refused if that is past for
   // ever here; 0: never.
   // kRepair: the record was read from replicas that were all closed up to here (purge_fence.h).
   uint64_t time = 0;
@@ -54,6 +56,7 @@ struct RequestHead {
   storage::Wanted wanted = storage::Wanted::kWhole;  // kIfTyped: a blind write asks
   uint8_t may_retry = 0;  // kAsk: should its store be refused, it needs the log of the key
   uint8_t holds = 0;      // kAsk: its lock stops reads, too; kRead: such a hold stops it
+  uint8_t gives_way = 0;  // kAsk: it waits for no lock
 };
 
 // The record, or its head, follows.
@@ -62,7 +65,7 @@ struct ReplyHead {
     kOk,
     kRefused,   // by a promise, the floor, the fence or the time; the reply's clock is above these
     kMustRead,  // the key is not for a blind or weak write. An ask has its promise all the same
-    kHeld,      // an ask for a hold would have to wait; a read has met a hold that has lapsed
+    kHeld,      // an ask that gives way would have to wait; a read has met a hold that has lapsed
     kLater,     // nothing was done: the epochs differ, the disk is in doubt, or a queue is full
     kDiskFull,
     kFailed,  // storage has, or the entry is invalid

@@ -5,6 +5,7 @@
 
 #include "placement/claim.h"
 #include "placement/hash.h"
+#include "storage/placed_keys.h"
 
 namespace torc::node {
 
@@ -104,6 +105,9 @@ std::string ClusterView::distinct_name(NodeId member) const {
 }
 
 uint32_t ClusterView::partition_of(std::string_view key) const {
+  if (storage::is_reserved(key)) {
+    if (const auto named = storage::named_partition(key)) return *named % partitions();
+  }
   return placement::partition_of(key, partitions(), topology_->body().parameters().hash_seed());
 }
 

@@ -17,10 +17,10 @@ namespace torc::node {
 // Daemons talk only to those of the same number. It rises with every change that a daemon of the
 // last release would misread: a new message, kind of record or step. Releases up to 9ff24ce6
 // send 1.
-constexpr uint32_t kProtocolVersion = 8;
+constexpr uint32_t kProtocolVersion = 9;
 constexpr size_t kFrameHeaderBytes = 28;
-// Enough for one record with the largest key and value.
-constexpr size_t kFrameBytesMax = 21 * 1024 * 1024;
+// Enough for the largest record and key.
+constexpr size_t kFrameBytesMax = 33 * 1024 * 1024;
 constexpr size_t kDatagramBytesMax = 1400;
 // For a frame of cluster 0, which may hold JoinRequests only, and a split one of another cluster.
 constexpr size_t kNewcomerFrameBytesMax = 4096;

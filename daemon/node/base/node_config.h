@@ -9,6 +9,7 @@
 #include "daemon/node/base/rules.h"
 #include "membership/address.h"
 #include "membership/gossip.h"
+#include "storage/tree/pages.h"
 
 namespace torc::node {
 
@@ -97,6 +98,8 @@ struct NodeConfig {
   // Replica requests waiting for storage, and their keys and records; more are refused with BUSY.
   size_t replica_requests_max = 65'536;
   size_t replica_bytes_max = 256 << 20;
+  size_t page_cache_bytes = 64 << 20;  // of large collections, at their coordinator
+  storage::TreeLimits tree;            // smaller only in tests
   size_t promise_slots = 1 << 15;  // keys whose promises are remembered; fewer in the simulator
   // What counts as large; less only in the simulator. Of such a record one replica sends all, and
   // the others what it takes to compare.

@@ -16,12 +16,14 @@ struct Permits {
 
   explicit Permits(size_t bytes_each)
       : records(bytes_each),
+        pages(bytes_each),
         repairs(bytes_each),
         serving(bytes_each),
         arrivals(bytes_each),
         writes(std::min(bytes_each, kWriteBytesMax)) {}
 
   Semaphore records;   // that commands read and write back
+  Semaphore pages;     // of large collections, that commands go through
   Semaphore repairs;   // the same for heals, which can take minutes on a slow link
   Semaphore serving;   // records that other daemons read, until they have pulled them
   Semaphore arrivals;  // all else that is pulled; a write until it is durable
@@ -30,11 +32,11 @@ struct Permits {
   // As Semaphore::grant().
   bool grant() {
     bool has_granted = false;
-    for (Semaphore* const one : {&writes, &arrivals, &serving, &repairs, &records})
+    for (Semaphore* const one : {&writes, &arrivals, &serving, &repairs, &pages, &records})
       has_granted |= one->grant();
     return has_granted;
   }
-  size_t held() const { return records.held() + repairs.held() + serving.held() + arrivals.held(); }
+  size_t held() const { return records.held() + pages.held() + repairs.held() + serving.held() + arrivals.held(); }
 };
 
 }  // namespace torc::node

@@ -123,7 +123,7 @@ struct AtomicRequest {
   static constexpr size_t kStepBytes = 256;  // of memory, about, beside its values
 };
 
-// The same on several keys, or on none (transactions/README.md). Answered by an AtomicReply.
+// The same on several keys, or on none (coordinator/README.md). Answered by an AtomicReply.
 struct TransactionRequest {
   static constexpr size_t kKeysMax = 100'000;
   static constexpr size_t kKeyBytesMax = 8 << 20;  // of all keys
@@ -305,7 +305,7 @@ struct BackupRequest {
   // Instead of the step: holds the writes for so long at most. Zero releases them.
   std::optional<uint32_t> hold_ms{};
 
-  static constexpr uint32_t kHoldMsMax = 1500;  // transactions abort each other after 2 s
+  static constexpr uint32_t kHoldMsMax = 1500;
 };
 
 using Request =
@@ -353,7 +353,6 @@ struct GetReply {
   // For WATCH, both HLCs: the last change of the key, 0 if none is known; this daemon's clock.
   uint64_t changed = 0;
   uint64_t read_at = 0;
-  bool is_steady = false;  // as in coordinator/groups.h
 
   std::string_view value() const { return std::string_view(record).substr(value_offset); }
 };
@@ -388,7 +387,7 @@ struct ScanReply {
   uint64_t cursor = 0;  // 0 without `after`: that was all
   std::vector<std::string> keys;
   std::optional<std::string> after{};  // a key at the cursor: the scan goes on behind it
-  // Of a page, for the Scanner: a transaction holds them, so only a read tells whether they exist.
+  // Of a page, for the Scanner: they are intents, so only a read tells whether they exist.
   std::vector<std::string> locked{};
 };
 

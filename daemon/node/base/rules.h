@@ -45,15 +45,19 @@ enum class Rule : uint8_t {
   kSteadyReads,     // reads count as one moment only if no key was written since
   // Of garbage (storage/garbage.h):
   kPreferBytes,  // of one value, a reader takes the copy that has not shed its bytes
-  // Of transactions (transactions/README.md):
-  kLockBlocksWrites,  // a write does not pass a lock
-  kReadAsksDecision,  // a read under a lock holds only if that transaction has not committed
-  kAbortFirst,        // a lock is taken from a transaction only once it cannot commit any more
-  kOwnLockOnly,       // a value is applied, and a lock removed, only where that very lock stands
-  kKeepDecision,      // a decision stays until all its locks are gone
-  kLockHoldsExpiry,   // a locked key does not expire
+  // Of transactions (coordinator/README.md):
+  kValidateWritten,  // a transaction commits only once all its intents are stored
+  kValidateRead,     // and after that, the promises of the keys that it has only read still stand
+  kWaitForDecision,  // whoever meets an intent goes by its decision
+  kAbortIsWritten,   // a transaction counts as aborted once a fence keeps its commit out
+  kKeepDecision,     // a decision stays until all its intents are resolved
+  kReadTwice,        // reads that are not steady are one moment if a second look finds the same
+  // Of large collections (coordinator/README.md):
+  kPagesFirst,        // pages are on a majority before the root that names them is stored
+  kCheckpointAgreed,  // a checkpoint begins only from a root that a majority holds
+  kFenceGeneration,   // pages are swept only once no root that names them can win any more
 };
-constexpr uint8_t kRules = 41;
+constexpr uint8_t kRules = 44;
 
 class RuleSet {
  public:

@@ -12,22 +12,6 @@ namespace {
 
 using storage::Wanted;
 
-// The command keeps its key, for the release.
-ReturnedReply returned(Command& command) {
-  std::string key = command.key();
-  return std::visit(
-      [&]<typename Kind>(Kind& asked) {
-        ReturnedReply reply;
-        if constexpr (std::is_constructible_v<Request, Kind>) {
-          reply.request = std::make_shared<Request>(std::move(asked));
-          asked = {};
-          asked.key = std::move(key);
-        }
-        return reply;
-      },
-      command.request);
-}
-
 }  // namespace
 
 // ---- From round to round
@@ -51,10 +35,10 @@ void Attempt::begin() {
   do {
     level_ = commands_.front().level();
     taken_ = group_ != nullptr ? commands_.size() : 1;
-    tries_ = 0;
+    tries_ = overtaken_ = 0;
     began_ = now();
     extended_until_ = {};
-    must_read_ = is_steady_ = false;
+    must_read_ = is_steady_ = needs_checkpoint_ = false;
     start_round();
   } while (is_idle() && !commands_.empty());
   is_beginning_ = false;
@@ -81,6 +65,7 @@ void Attempt::start_round() {
   early_ = taken_;
   were_absent_ = 0;
   if (!has_kept_hold()) return fail_in_order();
+  if (mode_ == Mode::kStore) return store_given();
   if (!has_enough_owners() || (mode_ != Mode::kRead && !take_ballot())) return;
   const auto commands = std::span(commands_).first(taken_);
   const bool is_blind = !must_read_ && sent_.empty() && are_all_blind();
@@ -89,9 +74,9 @@ void Attempt::start_round() {
     return run({}, facts());
   }
   const auto is_put = [](const Command& command) { return command.as<PutRequest>() != nullptr; };
-  ask_first(is_blind                                ? Wanted::kIfTyped
-            : std::ranges::all_of(commands, is_put) ? Wanted::kHead
-                                                    : Wanted::kWhole);
+  const bool needs_value =
+      asked() != nullptr ? asked()->needs_value : !std::ranges::all_of(commands, is_put);
+  ask_first(is_blind ? Wanted::kIfTyped : needs_value ? Wanted::kWhole : Wanted::kHead);
 }
 
 bool Attempt::are_all_blind() const {
@@ -99,7 +84,8 @@ bool Attempt::are_all_blind() const {
 }
 
 bool Attempt::has_enough_owners() {
-  const bool needs_majority = mode_ == Mode::kWrite || commands_.front().as<AtomicRequest>();
+  const bool needs_majority = mode_ == Mode::kWrite || mode_ == Mode::kStore ||
+                              commands_.front().as<AtomicRequest>() || asked() != nullptr;
   const auto quorum = round_.quorum_of(level_, needs_majority);
   if (!quorum) {
     fail({ErrorReply::kError, quorum.error()});
@@ -148,6 +134,7 @@ void Attempt::next_round(Stage stage) {
 }
 
 void Attempt::retry() {
+  if (mode_ == Mode::kStore) return give_back();
   ++tries_;
   ++runtime_.metrics.stale_retries;
   if (drop_overdue()) start_round();
@@ -189,6 +176,7 @@ void Attempt::on_answer(NodeId from, const ReplyHead& head, std::string_view rec
       return ask_first(Wanted::kHead);
     case ReplyHead::kHeld:
       if (mode_ == Mode::kRead) return go_on_with_ballot();
+      if (asked() != nullptr) return give_back();
       if (group_ != nullptr) give_way(first_place());
       return;
     case ReplyHead::kRefused:
@@ -321,26 +309,12 @@ void Attempt::deliver(std::vector<Outcome>& outcomes) {
 
 void Attempt::deliver(Command& command, Outcome&& outcome) {
   if (command.is_answered) return;
-  if (command.reads == nullptr) return context_.pass_on(command, std::move(outcome));
+  if (command.reads == nullptr || command.requester != nullptr)
+    return context_.pass_on(command, std::move(outcome));
   outcome.is_steady |= is_steady_ || !runtime_.keeps(Rule::kSteadyReads);
-  if (auto* const read = outcome.reply ? std::get_if<GetReply>(&*outcome.reply) : nullptr)
-    read->is_steady = outcome.is_steady && outcome.lock.empty();
   const std::shared_ptr<ReadGroup> group = std::move(command.reads);
   group->add(command, std::move(outcome),
              [this](Command& read, Outcome&& its) { context_.pass_on(read, std::move(its)); });
-}
-
-void AttemptContext::pass_on(Command& command, Outcome&& outcome) {
-  if (outcome.is_obstructed()) command.pipeline = command.place = 0;
-  // The key is still needed for the release.
-  if (!outcome.lock.empty()) return locked.push_back({command, std::move(outcome)});
-  if (outcome.way == Outcome::Way::kNeedsBallot) return need_ballot.push_back(std::move(command));
-  if (outcome.way == Outcome::Way::kReturned) return runtime.reply(command.id, returned(command));
-  if (command.as<HealRequest>() != nullptr)
-    return runtime.reply(command.id, *std::move(outcome.reply));
-  const bool is_strict = std::holds_alternative<ErrorReply>(*outcome.reply) &&
-                         exceeds_majority(command.level(), *cluster.view);
-  runtime.answer(command.id, *std::move(outcome.reply), command.deadline, is_strict);
 }
 
 void Attempt::end_heal(ReplicaSet equal) {
@@ -354,7 +328,17 @@ void Attempt::end_heal(ReplicaSet equal) {
   end(1);
 }
 
+void Attempt::give_back() {
+  deliver(commands_.front(), {.way = Outcome::Way::kReturned});
+  end(1);
+}
+
 void Attempt::go_on_with_ballot() {
+  // Only checkpoints give a page its version, and the last one wins.
+  if (storage::is_page_key(key())) {
+    if (heal() == nullptr) return give_back();
+    return fail({ErrorReply::kUnavailable, "the page has changed meanwhile"});
+  }
   if (heal() != nullptr) {
     mode_ = Mode::kWrite;
     return start_round();
@@ -365,7 +349,7 @@ void Attempt::go_on_with_ballot() {
 }
 
 void Attempt::fail(const ErrorReply& error) {
-  if (!sent_.empty() && stage_ == Stage::kStoring && (round_.answered != 0 || round_.full == 0))
+  if ((!sent_.empty() || mode_ == Mode::kStore) && stage_ == Stage::kStoring && (round_.answered != 0 || round_.full == 0))
     note_missed();
   for (Command& command : std::span(commands_).first(taken_))
     deliver(command, {.reply = failure_of(command, error), .is_steady = true});
@@ -456,7 +440,11 @@ ErrorReply Attempt::overdue_error(const Command& command) const {
                            : "this daemon's disk is too slow or too full");
   }
   std::string why = round_.who_answered();
-  if (stage_ == Stage::kRunning) why = "other scripts have kept this daemon busy";
+  if (stage_ == Stage::kRunning) {
+    why = execution_ != nullptr ? "other scripts or large commands have kept this daemon busy"
+                                : "a transaction holds the key, and the owners of its decision do "
+                                  "not answer: see torc status";
+  }
   if (fetching_ != 0 && is_enough(round_.answered)) why += "; the large value itself has not come";
   if (permit_.is_waiting()) why += "; there is no room for the record";
   if (is_read || !sent_.empty()) return {ErrorReply::kTimeout, std::move(why)};

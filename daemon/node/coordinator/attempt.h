@@ -1,5 +1,6 @@
 // Attempt: takes commands on one key through the write path: ask, run, store (README.md). A read is
 // an attempt that asks without a ballot and stores nothing; a weak write one that does not ask.
+// Transactions and pages have it take single steps (requests.h).
 // Each command is answered once, by its deadline, unless a large record of it is still crossing the
 // network then. Events only record what has happened; advance() decides. Driven by the Coordinator.
 #pragma once
@@ -10,58 +11,18 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/disk_state.h"
-#include "daemon/node/base/missed_writes.h"
-#include "daemon/node/coordinator/command.h"
-#include "daemon/node/coordinator/copies.h"
-#include "daemon/node/coordinator/groups.h"
-#include "daemon/node/coordinator/round.h"
-#include "daemon/node/coordinator/run.h"
-#include "daemon/node/coordinator/stand_ins.h"
-#include "daemon/node/time/clock_keeper.h"
-#include "daemon/node/time/expiry_clock.h"
+#include "daemon/node/coordinator/context.h"
+#include "daemon/node/coordinator/execution.h"
+#include "daemon/node/coordinator/request_rules.h"
 
 namespace torc::node {
 
-// A lock lapses after four usual rounds, within these limits. Slow work renews it for the longer.
-constexpr Duration kLeaseMin = std::chrono::milliseconds(20);
-constexpr Duration kLeaseMax = std::chrono::seconds(1);
-
-// At a rate that even a slow network reaches.
-constexpr Duration carrying_time(size_t bytes) {
-  return std::chrono::milliseconds(bytes / 8192);
-}
-
-// What attempts use, and what they hand back.
-struct AttemptContext {
-  Runtime& runtime;
-  const ClusterState& cluster;
-  const TimeState& time;
-  const DiskState& disk;
-  ClockKeeper& clock;
-  const ExpiryClock& expiry;
-  Links& links;
-  Redialer& redialer;
-  StandIns& stand_ins;
-  MissedWrites& missed;
-  // Something has changed in this slot that the Coordinator has not caused.
-  std::function<void(uint32_t slot)> on_changed;
-  uint64_t rounds = 0;                   // ever begun, from a random number on
-  size_t commands = 0;                   // without an answer, but for heals
-  std::vector<Command> need_ballot{};    // reads and weak writes that go on as ordinary writes
-  std::vector<CommandOutcome> locked{};  // for the LockResolver
-  std::vector<std::shared_ptr<WriteGroup>> due_groups{};
-
-  // Sends the command on its way, or answers it.
-  void pass_on(Command& command, Outcome&& outcome);
-};
-
 class Attempt {
  public:
-  enum class Mode : uint8_t { kRead, kWrite, kWeak };
+  enum class Mode : uint8_t { kRead, kWrite, kWeak, kStore };
   static constexpr int kSlotBits = 20;  // the low bits of a RoundId
 
-  Attempt(AttemptContext& context, uint32_t slot)
+  Attempt(CoordinatorContext& context, uint32_t slot)
       : context_(context),
         runtime_(context.runtime),
         slot_(slot),
@@ -104,7 +65,7 @@ class Attempt {
     kIdle,
     kWaiting,  // for enough owners to be reachable, or for the clock
     kAsking,   // for promises and records, or for the value of the newest
-    kRunning,  // on another thread
+    kRunning,  // it waits for an Execution, or for the decision on an intent
     kHolding,  // until the others of its group have run
     kStoring,
   };
@@ -139,6 +100,9 @@ class Attempt {
   void conclude_read();
   void conclude_heal();
   void conclude_ask();
+  // Goes on from the record that its decision makes of it.
+  void pass_intent(const Copy& intent, RunFacts facts);
+  void grant(Copy&& base, const RunFacts& facts);
   void fetch_value(const Copy& copy);
   void fetch(uint32_t owner);
   // False: it waits for a permit, or has ended.
@@ -154,8 +118,10 @@ class Attempt {
   NodeId writer() const { return {context_.cluster.self.value ^ uint64_t{level_ != Level()}}; }
   // False: it has ended, since nobody can tell whether an earlier store counts.
   bool look_up_sent(const storage::RecordView& base);
-  void run(const Copy& base, const RunFacts& facts);
-  void run_elsewhere(std::span<const Command> commands, const Copy& base, RunFacts facts);
+  void run(const Copy& base, RunFacts facts);
+  void execute(std::span<const Command> commands, const Copy& base, RunFacts facts, Run first);
+  void on_executed(Execution::End how, const ErrorReply& error, Run& run);
+  void stop_running();
   void on_run(Run run);
   void take_run(Run run);
 
@@ -171,7 +137,8 @@ class Attempt {
   void fail_in_order();
 
   // ---- Store
-  void begin_storing(Verb verb, uint64_t time, ReplicaSet owners);
+  void store_given();
+  void begin_storing(Verb verb, uint64_t time, ReplicaSet owners, uint16_t lease_ms = 0);
   void store(ReplicaSet owners);
   void advance_storing();
   bool is_store_hopeful() const;
@@ -183,6 +150,7 @@ class Attempt {
   void deliver(Command& command, Outcome&& outcome);
   void end_heal(ReplicaSet equal);
   void go_on_with_ballot();
+  void give_back();
   void fail(const ErrorReply& error);
   ErrorReply failure_of(const Command& command, const ErrorReply& error) const;
   // Removes the first commands, and begins with the others.
@@ -196,9 +164,10 @@ class Attempt {
   // When bytes of this round's large message last passed; Instant(): there is none.
   Instant moved_at(uint32_t owner) const;
   const HealRequest* heal() const { return commands_.front().as<HealRequest>(); }
+  const AskRequest* asked() const { return commands_.front().as<AskRequest>(); }
   Instant now() const { return runtime_.now.at; }
 
-  AttemptContext& context_;
+  CoordinatorContext& context_;
   Runtime& runtime_;
   const uint32_t slot_;
   Stage stage_ = Stage::kIdle;
@@ -249,7 +218,10 @@ class Attempt {
   ReplicaSet held_by_ = 0;       // in its round
   std::vector<NodeId> holders_;  // the same, in later ones
 
-  Jobs::Id job_ = 0;
+  std::shared_ptr<Execution> execution_;
+  uint64_t runs_ = 0;       // that have ended; a decision that comes later is not waited for
+  uint32_t overtaken_ = 0;  // executions of these commands
+  bool needs_checkpoint_ = false;
   std::vector<Sent> sent_;
   std::vector<Outcome> unsent_;               // of a run without an effect
   std::vector<Outcome>* outcomes_ = nullptr;  // either; for the clients, once this round is done

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "daemon/node/coordinator/attempt.h"
+#include "storage/intent.h"
 #include "storage/reconcile.h"
 
 namespace torc::node {
@@ -12,10 +13,6 @@ using storage::Wanted;
 
 constexpr Duration kTimerMin = std::chrono::milliseconds(2);
 constexpr Duration kFirstLeaseMax = std::chrono::milliseconds(100);
-
-uint16_t lease_ms_of(Duration lease) {
-  return static_cast<uint16_t>(std::min(lease, kLeaseMax) / std::chrono::milliseconds(1));
-}
 
 }  // namespace
 
@@ -35,7 +32,8 @@ void Attempt::ask_first(Wanted wanted) {
     // One owner sends the value. A client with a permit knows that it is large.
     if (const auto* const get = commands_.front().as<GetRequest>())
       room_ = std::max(room_, get->bytes_max);
-    whole_ = fetched_ = fetching_ = 1u << round_.best_of(first & round_.compared());
+    if (wanted == Wanted::kWhole)
+      whole_ = fetched_ = fetching_ = 1u << round_.best_of(first & round_.compared());
     fetching_since_ = now();
   }
   ask(first);
@@ -54,8 +52,13 @@ void Attempt::ask(ReplicaSet owners) {
         std::clamp(4 * cycle, kLeaseMin, tries_ == 0 ? kFirstLeaseMax : kLeaseMax);
     head.lease_ms = lease_ms_of(renewed_at_ != Instant() || group_ != nullptr
                                     ? kLeaseMax
-                                    : lease * (1 << std::min(tries_ / 2, 6u)));
-    head.may_retry = are_all_blind() ? 0 : 1;
+                                    : std::min(lease * (1 << std::min(tries_ / 2, 6u)), kLeaseMax));
+    if (const AskRequest* const request = asked()) {
+      head.lease_ms = lease_ms_of(request->lease);
+      head.gives_way = request->waits ? 0 : 1;
+    } else {
+      head.may_retry = are_all_blind() ? 0 : 1;
+    }
     head.holds = group_ != nullptr ? 1 : 0;
     locked_ |= owners;
   } else {
@@ -121,10 +124,11 @@ bool Attempt::hears_others() {
 }
 
 void Attempt::conclude_read() {
-  const bool is_weak = !quorum_.are_majorities() || !runtime_.keeps(Rule::kReadAgreed);
+  const bool is_weak = !quorum_.are_majorities() || !runtime_.keeps(Rule::kReadAgreed) ||
+                       storage::is_page_key(key());
   const Quorum majority = round_.majority();
   // Above a majority it is to see what a weak write has left with one owner.
-  Copy* const held = is_weak || level_.kind != Level::kQuorum
+  Copy* held = is_weak || level_.kind != Level::kQuorum
                          ? &copies_.newest(round_.compared(), runtime_.keeps(Rule::kPreferBytes))
                          : copies_.held_by(majority);
   if (held == nullptr || (!is_weak && !majority.is_met_by(held->holders))) {
@@ -134,9 +138,15 @@ void Attempt::conclude_read() {
   Command& command = commands_.front();
   const GetRequest* const get = command.as<GetRequest>();
   RunFacts known;
+  std::optional<Copy> before;  // an intent
   bool is_over = false;
   if (get == nullptr || !storage::is_bare_value(held->record)) {
     known = facts();
+    if (!held->view().lock.empty()) {
+      if (!is_weak && runtime_.keeps(Rule::kWaitForDecision)) return go_on_with_ballot();
+      if (!held->is_whole()) return fetch_value(*held);
+      held = &before.emplace(resolve(key(), *held, std::nullopt));
+    }
     const storage::RecordView record = held->view();
     const uint64_t expires_at = record.expires_at();
     if (expires_at > known.past_ms && !known.knows_time && !is_weak) return wait_for_time();
@@ -150,8 +160,9 @@ void Attempt::conclude_read() {
     }
   }
   const bool is_too_large = get != nullptr && get->bytes_max != 0 && held->bytes > get->bytes_max;
-  if (!held->is_whole() && !is_over && !is_too_large) return fetch_value(*held);
-  if (!is_weak && held->bytes != 0) {
+  if (!held->is_whole() && !is_over && !is_too_large && wanted_ == Wanted::kWhole)
+    return fetch_value(*held);
+  if (!is_weak && held->bytes != 0 && !before) {
     for_each_of(round_.answered & ~held->holders, [&](uint32_t owner) {
       ++runtime_.metrics.read_repairs;
       if (!held->is_whole() || runtime_.is_large(key().size() + held->bytes))
@@ -160,11 +171,11 @@ void Attempt::conclude_read() {
                           {.time = closed_lowest_, .verb = Verb::kRepair}, key(), held->record);
     });
   }
-  is_steady_ = command.reads != nullptr && majority.is_met_by(held->holders & ~unsteady_);
+  is_steady_ = command.reads != nullptr && (majority.is_met_by(held->holders & ~unsteady_) ||
+                                            !runtime_.keeps(Rule::kSteadyReads));
+  if (asked() != nullptr) return grant(std::move(*held), known);
   if (get == nullptr) return run(*held, known);
-  Outcome outcome = read_outcome(command, std::move(*held), known);
-  if (is_weak) outcome.lock.clear();
-  deliver(command, std::move(outcome));
+  deliver(command, read_outcome(command, std::move(*held), known));
   end(1);
 }
 
@@ -173,8 +184,10 @@ void Attempt::conclude_heal() {
   const ReplicaSet lacking = round_.answered & ~newest.holders;
   if (lacking == 0) return end_heal(round_.answered);
   // Else it may be a write that has failed, and a round that has not seen it may be under way.
-  if (!quorum_.is_met_by(newest.holders) && runtime_.keeps(Rule::kRepairFromMajority))
+  if (!quorum_.is_met_by(newest.holders) && runtime_.keeps(Rule::kRepairFromMajority) &&
+      !storage::is_page_key(key())) {
     return go_on_with_ballot();
+  }
   if (!newest.is_whole()) return fetch_value(newest);
   record_ = std::move(newest.record);
   const ReplicaSet holders = newest.holders;
@@ -190,7 +203,7 @@ void Attempt::conclude_ask() {
   if (!are_all_blind()) take_more();
   RunFacts known = facts();
   if (wanted_ == Wanted::kIfTyped) return run({}, known);
-  const Copy& base = copies_.newest(round_.compared(), runtime_.keeps(Rule::kPreferBytes));
+  Copy& base = copies_.newest(round_.compared(), runtime_.keeps(Rule::kPreferBytes));
   // Since this record was read, its deletion may have reached all owners and been purged.
   if (const ReplicaSet absent = copies_.absent() & round_.compared();
       base.bytes != 0 && (absent & ~were_absent_) != 0 && !quorum_.is_met_by(base.holders) &&
@@ -205,13 +218,48 @@ void Attempt::conclude_ask() {
     return fail(
         {ErrorReply::kUnavailable, "the key was written by a clock that is far ahead of this one"});
   }
+  if (!record.lock.empty()) return pass_intent(base, known);
   if (!look_up_sent(record)) return;
   // Else another record, or an earlier store of these commands, could yet win.
   const bool is_settled = is_enough(base.holders) &&
                           (unsteady_ == 0 || !runtime_.keeps(Rule::kReadsWait)) &&
                           (sent_.empty() || record.version.hlc >= sent_.back().ballot);
   known.must_store = !is_settled && runtime_.keeps(Rule::kStoreUnlessAgreed);
-  run(base, known);
+  known.is_agreed = is_enough(base.holders);
+  if (asked() == nullptr) return run(base, known);
+  base.is_whole() ? grant(std::move(base), known) : fetch_value(base);
+}
+
+void Attempt::pass_intent(const Copy& intent, RunFacts facts) {
+  if (group_ != nullptr) return give_way(first_place());
+  if (!intent.is_whole()) return fetch_value(intent);
+  const std::string decision_key = storage::decision_key_of(intent.view());
+  if (const Decisions::Value* const decision = context_.decisions.find(decision_key)) {
+    Copy base = resolve(key(), intent, *decision);
+    if (!look_up_sent(base.view())) return;
+    facts.must_store = true;
+    return asked() != nullptr ? grant(std::move(base), facts) : run(base, facts);
+  }
+  stage_ = Stage::kRunning;
+  hold_locks();
+  context_.decisions.settle(decision_key, [this, run = runs_](const ErrorReply* error) {
+    if (run != runs_) return;
+    stop_running();
+    error != nullptr ? fail({ErrorReply::kUnavailable,
+                             "a transaction holds the key, and its decision cannot be had: " +
+                                 as_refusal(*error).message})
+                     : advance();
+    context_.on_changed(slot_);
+  });
+}
+
+void Attempt::grant(Copy&& base, const RunFacts& facts) {
+  const Command& command = commands_.front();
+  if (command.is_answered) return end(1);
+  context_.finished.push_back({command.requester, command.place,
+                               Grant{std::move(base), facts, round_.epoch(), is_steady_}});
+  locked_ = 0;
+  end(1);
 }
 
 void Attempt::fetch_value(const Copy& copy) {
@@ -301,14 +349,14 @@ void Attempt::tell_owners(Verb verb, Duration lease) {
 void Attempt::hold_locks() {
   if (locked_ == 0 || (renewed_at_ != Instant() && now() - renewed_at_ < kResendAfter)) return;
   renewed_at_ = now();
-  tell_owners(Verb::kRenew, kLeaseMax);
+  tell_owners(Verb::kRenew, asked() != nullptr ? asked()->lease : kLeaseMax);
 }
 
 void Attempt::release() {
   stop_holding();
-  if (job_ != 0) runtime_.jobs.cancel(std::exchange(job_, 0));
+  stop_running();
   // A store ends the lock.
-  if (stage_ != Stage::kStoring) tell_owners(Verb::kRelease);
+  if (stage_ != Stage::kStoring && locked_ != 0) tell_owners(Verb::kRelease);
   locked_ = 0;
   renewed_at_ = {};
   outcomes_ = nullptr;

@@ -67,6 +67,7 @@ void Attempt::cut_group(uint32_t size, bool goes_alone) {
     return start_round();
   }
   stop_holding();
+  stop_running();
   advance();
 }
 

@@ -32,7 +32,8 @@ RunFacts Attempt::facts() const {
       .past_ms = std::max(now_ms.value_or(0), has_read ? floor_lowest_ : 0),
       .knows_time = now_ms.has_value(),
       .begin_ms = expiry.begin_ms(),
-      .rules = runtime_.config.rules};
+      .rules = runtime_.config.rules,
+      .limits = runtime_.config.tree};
 }
 
 bool Attempt::look_up_sent(const storage::RecordView& base) {
@@ -64,37 +65,75 @@ bool Attempt::look_up_sent(const storage::RecordView& base) {
   return true;
 }
 
-void Attempt::run(const Copy& base, const RunFacts& facts) {
+void Attempt::run(const Copy& base, RunFacts facts) {
   // Commands that have happened only need their record to stay.
   const auto commands =
       std::span<const Command>(commands_).first(outcomes_ == nullptr ? taken_ : 0);
-  Run done = run_commands(commands, base, facts);
+  PageSet pages(&context_.page_cache);
+  facts.pages = &pages;
+  Run done = run_commands(key(), commands, base, facts);
   if (done.need == Run::Need::kValue) return fetch_value(base);
-  if (done.need == Run::Need::kThread) return run_elsewhere(commands, base, facts);
+  if (needs_execution(done.need, pages)) return execute(commands, base, facts, std::move(done));
   on_run(std::move(done));
 }
 
-void Attempt::run_elsewhere(std::span<const Command> commands, const Copy& base, RunFacts facts) {
-  if (group_ != nullptr) return give_way(first_place());
-  facts.may_take_long = true;
+void Attempt::execute(std::span<const Command> commands, const Copy& base, RunFacts facts,
+                      Run first) {
+  if (group_ != nullptr && first.need == Run::Need::kThread) return give_way(first_place());
   stage_ = Stage::kRunning;
-  hold_locks();
-  const auto done = std::make_shared<Run>();
+  if (group_ == nullptr) hold_locks();
+  const auto done = std::make_shared<Run>(std::move(first));
   const bool runs_script = std::ranges::any_of(commands, [](const Command& command) {
     const auto* const atomic = command.as<AtomicRequest>();
     return atomic != nullptr && has_script(atomic->command);
   });
-  job_ = runtime_.jobs.run(
-      runs_script,
-      [done, own = std::vector(commands.begin(), commands.end()), base, facts] {
-        *done = run_commands(own, base, facts);
-      },
-      [this, done](bool has_run) {
-        job_ = 0;
-        stage_ = Stage::kAsking;
-        if (has_run) on_run(std::move(*done));
-        context_.on_changed(slot_);
-      });
+  std::vector own(commands.begin(), commands.end());
+  for (Command& command : own) command.requester.reset();  // another thread may end them
+  PageSet& first_pages = *facts.pages;
+  auto run = [done, name = key(), own = std::move(own), base, facts](PageSet& pages,
+                                                                     bool may_take_long) mutable {
+    facts.pages = &pages;
+    facts.may_take_long = may_take_long;
+    *done = run_commands(name, own, base, facts);
+    return done->need;
+  };
+  const Command& last = commands_[taken_ - 1];
+  execution_ = std::make_shared<Execution>(
+      context_,
+      Execution::Work{std::move(run), runs_script, last.id, last.deadline,
+                      [this](std::string_view) { return ballot_; },
+                      [this, done](Execution::End how, const ErrorReply& error) {
+                        on_executed(how, error, *done);
+                        context_.on_changed(slot_);
+                      }},
+      std::move(first_pages));
+  execution_->start(done->need);
+}
+
+void Attempt::on_executed(Execution::End how, const ErrorReply& error, Run& run) {
+  constexpr uint32_t kOvertakenMax = 8;
+  stop_running();
+  switch (how) {
+    case Execution::End::kDone:
+      return on_run(std::move(run));
+    case Execution::End::kBusy:  // it runs again when it wakes
+      return;
+    case Execution::End::kFailed:
+      return fail(error);
+    case Execution::End::kOvertaken:
+      ++overtaken_;
+      // Under a lock the pages stand still.
+      if (mode_ == Mode::kRead && overtaken_ > 1) return go_on_with_ballot();
+      if (overtaken_ < kOvertakenMax) return retry();
+      return fail({ErrorReply::kUnavailable, "nothing has happened: no owner has a page of it"});
+  }
+}
+
+void Attempt::stop_running() {
+  if (stage_ != Stage::kRunning) return;
+  stage_ = Stage::kAsking;
+  ++runs_;
+  if (execution_ != nullptr) std::exchange(execution_, nullptr)->cancel();
 }
 
 void Attempt::on_run(Run run) {
@@ -102,6 +141,7 @@ void Attempt::on_run(Run run) {
   if (run.need == Run::Need::kValue)
     return fetch_value(copies_.newest(round_.compared(), runtime_.keeps(Rule::kPreferBytes)));
   if (run.need != Run::Need::kNothing) return wait_for_time();
+  if (run.error) return fail(*run.error);
   // A blind write's value has its client's permit.
   if (wanted_ == Wanted::kWhole && runtime_.is_large(run.record.size()) &&
       !has_room_for(run.record.size())) {
@@ -130,6 +170,7 @@ void Attempt::take_run(Run run) {
   if (run.record.empty())
     return heal() != nullptr ? end_heal(round_.answered) : deliver(*outcomes_);
   record_ = std::move(run.record);
+  needs_checkpoint_ = run.needs_checkpoint;
   runtime_.metrics.read_repairs += !run.has_effect && heal() == nullptr;
   if (runtime_.is_large(record_.size())) hold_locks();
   begin_storing(mode_ == Mode::kWeak ? Verb::kWeak
@@ -141,11 +182,21 @@ void Attempt::take_run(Run run) {
 
 // ---- Store
 
-void Attempt::begin_storing(Verb verb, uint64_t time, ReplicaSet owners) {
+void Attempt::store_given() {
+  auto& request = std::get<StoreRequest>(commands_.front().request);
+  if (context_.cluster.view->changed_at(round_.partition()) > request.epoch) return give_back();
+  if (!has_enough_owners()) return;
+  if (record_.empty()) record_ = std::move(request.record);
+  unsent_.assign(1, {PutReply()});
+  outcomes_ = &unsent_;
+  begin_storing(request.head.verb, request.head.time, round_.reachable(), request.head.lease_ms);
+}
+
+void Attempt::begin_storing(Verb verb, uint64_t time, ReplicaSet owners, uint16_t lease_ms) {
   next_round(Stage::kStoring);
   copies_.clear();
   fetching_ = 0;
-  store_ = {.round = round_id_, .time = time, .verb = verb};
+  store_ = {.round = round_id_, .time = time, .lease_ms = lease_ms, .verb = verb};
   store(owners);
   wake_after(kResendAfter);
 }
@@ -164,6 +215,8 @@ void Attempt::advance_storing() {
   if (is_enough(round_.answered)) {
     if (heal() != nullptr) return end_heal(round_.answered);
     note_missed();
+    // Else each read would bring a large root until the next write.
+    if (needs_checkpoint_ && commands_.size() == taken_) context_.run_aside(settling(key()));
     return deliver(*outcomes_);
   }
   // It may have been purged since it was read.

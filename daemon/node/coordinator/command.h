@@ -5,35 +5,38 @@
 #include <optional>
 #include <string>
 #include <variant>
-#include <vector>
 
 #include "daemon/node/base/request.h"
+#include "daemon/node/coordinator/requests.h"
 #include "membership/instant.h"
 
 namespace torc::node {
 
-// Makes the living owners of a key equal; not for clients. Answered with the number of owners that
-// were written to.
-struct HealRequest {
-  std::string key;
-  NodeId member{};  // it must be among them, as long as it is an owner; zero: nobody must
-  std::vector<NodeId> left_out{};  // owners that are not asked
-};
-
 class ReadGroup;
+class Requester;
 
 struct Command {
+  // A GetRequest that is a write which changes nothing, and so resolves an intent.
+  enum class Settling : uint8_t {
+    kNone,
+    kAgreed,  // it stores unless a majority holds the record
+    kFence,   // it stores in any case, so that no earlier attempt can yet win
+  };
+
   RequestId id = 0;
   Instant deadline{};
-  std::variant<GetRequest, PutRequest, CausalPutRequest, AtomicRequest, HealRequest> request;
-  // Locks of transactions (transactions/README.md). It has met the first before: any other one came
-  // later, so for a read the value under that counts. The second will never commit, and goes.
-  std::string met_lock{};
-  std::string aborted_lock{};
+  std::variant<GetRequest, PutRequest, CausalPutRequest, AtomicRequest, HealRequest, AskRequest,
+               StoreRequest>
+      request;
+  Settling settling = Settling::kNone;
   bool is_answered = false;  // with a timeout; it stays, since a store of it may yet count
   uint32_t pipeline = 0;     // a number; 0: none
-  uint32_t place = 0;        // in that
+  uint32_t place = 0;        // in that, or among the commands of its requester
+  // Of a PutRequest that commits a transaction with this ballot: if the key may have been written
+  // since, nothing happens, and the answer is that it existed.
+  uint64_t commits = 0;
   std::shared_ptr<ReadGroup> reads{};
+  std::shared_ptr<Requester> requester{};  // gets the outcome; null: `id` gets the reply
 
   template <typename Kind>
   const Kind* as() const {
@@ -59,28 +62,34 @@ struct Command {
   }
   // Whether it stands behind `before` in one pipeline, if they are neighbours in a line.
   bool follows(const Command& before) const { return pipeline != 0 && pipeline == before.pipeline; }
-  // It writes the same whatever the key holds, unless that is causal or locked.
+  // It writes the same whatever the key holds, unless that is causal or an intent.
   bool is_unconditional() const {
     const auto* const put = as<PutRequest>();
-    return put != nullptr && !put->written_at_ms && !put->kept_under && aborted_lock.empty();
+    return put != nullptr && !put->written_at_ms && !put->kept_under && commits == 0;
   }
   // And its answer is the same, too.
   bool is_blind() const { return is_unconditional() && !as<PutRequest>()->tombstone; }
 };
 
+inline Command settling(std::string key, Command::Settling how = Command::Settling::kAgreed) {
+  return {.request = GetRequest{std::move(key), {}, ValueKind::kAny}, .settling = how};
+}
+
+inline Command deletion(std::string key, Level level = {}) {
+  return {.request = PutRequest{std::move(key), {}, true, {}, {}, level}};
+}
+
 // What has come of a command.
 struct Outcome {
-  // None: it has met `lock`, and done nothing. With both it is a read, which holds unless that
-  // transaction has committed.
   std::optional<Reply> reply{};
-  std::string lock{};
-  // Without a reply or a lock: it goes on as a write, or back to its session.
+  // Without a reply: it goes on as a write, or back to whoever has sent it.
   enum class Way : uint8_t { kDone, kNeedsBallot, kReturned } way = Way::kDone;
   bool is_steady = false;  // as in ReadGroup
 
   bool is_large() const { return reply && std::holds_alternative<LargeReply>(*reply); }
   // It has not happened yet, and will later.
-  bool is_obstructed() const { return !reply || !lock.empty() || is_large(); }
+  bool is_obstructed() const { return !reply || is_large(); }
+  const ErrorReply* error() const { return reply ? std::get_if<ErrorReply>(&*reply) : nullptr; }
 };
 
 struct CommandOutcome {

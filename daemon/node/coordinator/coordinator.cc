@@ -40,6 +40,21 @@ void Coordinator::run(Command&& command) {
   add(std::move(command), mode);
 }
 
+bool Coordinator::serve_requesters() {
+  if (context_.finished.empty() && context_.begun.empty()) return false;
+  finishing_.swap(context_.finished);
+  for (auto& [requester, place, result] : finishing_) {
+    auto* const grant = std::get_if<Grant>(&result);
+    grant != nullptr ? requester->on_grant(place, *grant)
+                     : requester->on_outcome(place, std::get<Outcome>(result));
+  }
+  finishing_.clear();
+  beginning_.swap(context_.begun);
+  for (Command& command : beginning_) run(std::move(command));
+  beginning_.clear();
+  return true;
+}
+
 bool Coordinator::admit(Command& command) {
   if (command.deadline == Instant())
     command.deadline = runtime_.now.at + request_timeout(*cluster_.view);
@@ -52,13 +67,17 @@ bool Coordinator::admit(Command& command) {
   }
   auto refusal = refusal_of(command);
   if (!refusal) return true;
-  runtime_.answer(command.id, *std::move(refusal));
+  command.requester != nullptr ? context_.pass_on(command, {*std::move(refusal)})
+                               : runtime_.answer(command.id, *std::move(refusal));
   return false;
 }
 
 Mode Coordinator::mode_of(const Command& command) const {
   if (command.as<GetRequest>() != nullptr || command.as<HealRequest>() != nullptr)
-    return Mode::kRead;
+    return command.settling == Command::Settling::kNone ? Mode::kRead : Mode::kWrite;
+  if (const auto* const ask = command.as<AskRequest>())
+    return ask->lease == Duration() ? Mode::kRead : Mode::kWrite;
+  if (command.as<StoreRequest>() != nullptr) return Mode::kStore;
   if (const auto* const atomic = command.as<AtomicRequest>())
     return only_reads(atomic->command) ? Mode::kRead : Mode::kWrite;
   return is_weak(command.level(), *cluster_.view) && command.is_unconditional() ? Mode::kWeak
@@ -66,7 +85,8 @@ Mode Coordinator::mode_of(const Command& command) const {
 }
 
 std::optional<ErrorReply> Coordinator::refusal_of(const Command& command) const {
-  if (command.key().size() > kKeyBytesMax) return long_key_error();
+  if (command.key().size() > kKeyBytesMax && !storage::is_page_key(command.key()))
+    return long_key_error();
   if (const auto* const put = command.as<PutRequest>(); put && put->value.size() > kValueBytesMax) {
     return ErrorReply{ErrorReply::kTooBig,
                       "a value has at most " + std::to_string(kValueBytesMax) + " bytes"};
@@ -89,7 +109,8 @@ uint64_t Coordinator::line_of(Command& command) const {
 
 void Coordinator::add(Command&& command, Mode mode) {
   uint32_t slot = 0;
-  if (mode != Mode::kWrite) {
+  // A transaction has a ballot of its own, and waits at the owners.
+  if (mode != Mode::kWrite || command.as<AskRequest>() != nullptr) {
     slot = take_slot();
   } else {
     const uint64_t line = line_of(command);

@@ -26,12 +26,9 @@ class Coordinator final : public Part {
   void run(Command&& command);
   // Runs as many of the first ones as can happen in their order at once, and returns the others.
   void run_pipeline(std::vector<Command>& commands);
-  // For reads that are to tell whether their values stood now.
-  std::shared_ptr<ReadGroup> group_reads(bool is_ordered = false) const;
-
-  // Commands that have met the lock of a transaction, and have no answer yet.
-  bool has_locked() const { return !context_.locked.empty(); }
-  std::vector<CommandOutcome> take_locked() { return std::exchange(context_.locked, {}); }
+  CoordinatorContext& context() { return context_; }
+  // Passes on what its parts have begun, and what has come of it. False: there was nothing.
+  bool serve_requesters();
 
   void on_reply(const pb::Envelope& message);
   void on_deadline(uint64_t cookie) override;
@@ -85,7 +82,9 @@ class Coordinator final : public Part {
   const ClusterState& cluster_;
   const HealthState& health_;
   TopologyHooks& hooks_;
-  AttemptContext context_;
+  CoordinatorContext context_;
+  std::vector<Command> beginning_;  // both keep their memory
+  std::vector<CoordinatorContext::Finished> finishing_;
   std::deque<Attempt> attempts_;  // by slot; they are used again
   std::vector<Slot> slots_;
   std::vector<uint32_t> free_;

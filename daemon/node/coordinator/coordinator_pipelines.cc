@@ -38,12 +38,8 @@ size_t Coordinator::run_weak(std::span<Command> commands) {
   return count;
 }
 
-std::shared_ptr<ReadGroup> Coordinator::group_reads(bool is_ordered) const {
-  return std::make_shared<ReadGroup>(context_.links.writes(), context_.expiry.now_ms(), is_ordered);
-}
-
 size_t Coordinator::run_reads(std::span<Command> commands) {
-  const std::shared_ptr<ReadGroup> group = group_reads(true);
+  const std::shared_ptr<ReadGroup> group = context_.group_reads();
   uint32_t count = 0;
   for (Command& command : commands) {
     if (mode_of(command) != Attempt::Mode::kRead) break;

@@ -17,8 +17,8 @@ namespace torc::node {
 class ReadGroup {
  public:
   // `writes`: how many each owner is known to have had by now, as in Links.
-  ReadGroup(std::vector<uint64_t> writes, std::optional<uint64_t> now_ms, bool is_ordered)
-      : writes_(std::move(writes)), now_ms_(now_ms), is_ordered_(is_ordered) {}
+  ReadGroup(std::vector<uint64_t> writes, std::optional<uint64_t> now_ms)
+      : writes_(std::move(writes)), now_ms_(now_ms) {}
 
   // Never 0, which would ask the owner for no check.
   uint64_t writes_at(uint32_t link) const {
@@ -30,7 +30,6 @@ class ReadGroup {
   // at a later moment; those behind it are returned.
   template <typename PassOn>
   void add(Command& command, Outcome&& outcome, PassOn pass_on) {
-    if (!is_ordered_) return pass_on(command, std::move(outcome));
     if (command.place != next_) {
       const uint32_t place = command.place;
       early_.emplace(place, CommandOutcome{std::move(command), std::move(outcome)});
@@ -48,15 +47,13 @@ class ReadGroup {
  private:
   void judge(Outcome& outcome) {
     ++next_;
-    // Its size is of use to the session. With a lock it would go on by itself.
-    if (is_closed_ && (!outcome.is_large() || !outcome.lock.empty()))
-      outcome = {.way = Outcome::Way::kReturned};
+    // Its size is of use to the session.
+    if (is_closed_ && !outcome.is_large()) outcome = {.way = Outcome::Way::kReturned};
     is_closed_ |= !outcome.is_steady || outcome.is_obstructed();
   }
 
   const std::vector<uint64_t> writes_;
   const std::optional<uint64_t> now_ms_;
-  const bool is_ordered_;
   uint32_t next_ = 0;
   bool is_closed_ = false;
   std::map<uint32_t, CommandOutcome> early_;  // by place

@@ -1,4 +1,4 @@
-// What a scan does about keys that a transaction holds: it reads each, since only that tells
+// What a scan does about keys that hold an intent: it reads each, since only that tells
 // whether the transaction has committed.
 #pragma once
 

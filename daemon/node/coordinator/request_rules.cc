@@ -63,6 +63,13 @@ std::optional<ErrorReply> refusal_of_level(const Runtime& runtime, const Cluster
   return std::nullopt;
 }
 
+ErrorReply as_refusal(ErrorReply error) {
+  constexpr std::string_view kUnknown = "outcome unknown: ";
+  if (error.code != ErrorReply::kTimeout) return error;
+  if (error.message.starts_with(kUnknown)) error.message.erase(0, kUnknown.size());
+  return {ErrorReply::kUnavailable, "nothing has happened: " + error.message};
+}
+
 bool exceeds_majority(Level level, const ClusterView& view) {
   if (level.kind != Level::kCount) return level.kind == Level::kAll;
   return level.count > membership::majority_of(view.topology().body().parameters().replication());

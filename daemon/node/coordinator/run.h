@@ -12,6 +12,7 @@
 #include "daemon/node/base/rules.h"
 #include "daemon/node/coordinator/command.h"
 #include "daemon/node/coordinator/copies.h"
+#include "daemon/node/coordinator/page_set.h"
 
 namespace torc::node {
 
@@ -22,6 +23,7 @@ struct RunFacts {
   bool is_blind = false;      // nothing was read
   bool is_weak = false;       // nor promised
   bool must_store = false;    // also if nothing changes
+  bool is_agreed = false;     // a majority holds the record
   bool may_stop_early = false;
   bool may_take_long = false;          // it is not on the thread of the Node
   bool may_be_out = false;             // as ClusterState tells
@@ -31,19 +33,29 @@ struct RunFacts {
   bool knows_time = false;             // and nothing else is
   std::optional<uint64_t> begin_ms{};  // as ExpiryClock tells
   RuleSet rules{};
+  PageSet* pages = nullptr;
+  storage::TreeLimits limits{};
 };
 
 struct Run {
   // What it lacks. Then it is void, and is done again when that is there.
-  enum class Need : uint8_t { kNothing, kValue, kTime, kThread } need = Need::kNothing;
+  enum class Need : uint8_t { kNothing, kValue, kTime, kThread, kPages } need = Need::kNothing;
   std::vector<Outcome> outcomes{};  // of the first commands; of all unless it may stop early
   std::string record{};             // to be stored; empty: nothing is
   bool has_effect = false;          // it must not be run again once the record counts
   uint64_t alive_until = 0;         // as in RequestHead
+  bool needs_checkpoint = false;    // the record
   std::string warning{};            // for the log
+  std::optional<ErrorReply> error{};  // of all commands; nothing may be stored
 };
 
-Run run_commands(std::span<const Command> commands, const Copy& base, const RunFacts& facts);
+// Whether an Execution has to go on after a first run.
+inline bool needs_execution(Run::Need need, const PageSet& pages) {
+  return need == Run::Need::kThread || need == Run::Need::kPages ||
+         (need == Run::Need::kNothing && pages.has_changes());
+}
+
+Run run_commands(std::string_view key, std::span<const Command> commands, const Copy& base, const RunFacts& facts);
 
 // What a read of `base` comes to; it takes the record's bytes. REQUIRES: base.is_whole(), unless
 // the value is over or too large for the request.

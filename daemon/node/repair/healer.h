@@ -36,6 +36,8 @@ class Healer {
   // Has other members keep a write that was kept here. A PutReply when enough of them do.
   void relay(HealClient& client, uint64_t cookie, pb::KeptWrite write);
 
+  Coordinator& coordinator() const { return coordinator_; }
+
  private:
   InnerRequests& inner_;
   Coordinator& coordinator_;

@@ -19,7 +19,8 @@ class Repairer {
            const HealthState& health, DiskState& disk, ExpiryClock& expiry, PurgeFence& fence,
            const Replica& replica, const Healer& healer, Throttle& throttle, TopologyHooks& hooks)
       : healer_(healer),
-        digests_(runtime, cluster, disk, expiry, fence, replica, hooks),
+        sweeper_(runtime, cluster, healer.coordinator()),
+        digests_(runtime, cluster, disk, expiry, fence, replica, sweeper_, hooks),
         comparer_(runtime, cluster, health, disk, expiry, replica, digests_, healer_, throttle),
         hints_(runtime, cluster, time, healer_, comparer_),
         handoff_(runtime, cluster, disk, healer_),
@@ -59,6 +60,7 @@ class Repairer {
 
  private:
   Healer healer_;
+  Sweeper sweeper_;
   DigestDesk digests_;
   Comparer comparer_;
   Hints hints_;

@@ -34,7 +34,7 @@ void PageServer::on_request(const pb::Envelope& message) {
   storage::ReadPage read{page.partition(), page.from(), std::min(page.count(), kKeysMax),
                          kBytesMax};
   read.now_ms = page.now_ms();
-  if (page.has_after()) read.after = page.after().substr(0, kKeyBytesMax);
+  if (page.has_after()) read.after = page.after().substr(0, kStoredKeyBytesMax);
   pending_.emplace(++last_cookie_, request);
   runtime_.submit(*this, last_cookie_, std::move(read));
 }

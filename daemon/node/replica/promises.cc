@@ -13,7 +13,7 @@ void Promises::raise_floor(uint64_t hlc) {
 }
 
 Promises::Answer Promises::ask(KeyId key, const storage::Version& ballot, bool reads, Instant now,
-                               Instant until, bool holds) {
+                               Instant until, bool holds, bool gives_way) {
   // As long as an attempt usually needs to try again.
   constexpr uint64_t kContendedFor = storage::Hlc::from_ms(2000);
   const auto at = make_busy(key);
@@ -23,7 +23,8 @@ Promises::Answer Promises::ask(KeyId key, const storage::Version& ballot, bool r
   } else if (ballot.hlc <= std::max(busy.promise.hlc, floor_)) {
     forget_if_idle(at);
     return {Answer::kRefused};
-  } else if (holds && (busy.locked_until > now || (busy.hold && busy.stores == 0))) {
+  } else if ((gives_way && busy.locked_until > now) ||
+             (holds && (busy.locked_until > now || (busy.hold && busy.stores == 0)))) {
     return {Answer::kHeld};
   } else if (busy.stores > 0 || busy.locked_until > now) {
     return {.verdict = Answer::kWaits, .until = busy.stores > 0 ? kNever : busy.locked_until};
@@ -99,6 +100,14 @@ void Promises::begin_store(KeyId key, uint64_t version) {
   if (version < busy.promise.hlc) return;
   busy.promise = {version, {}};
   busy.locked_until = {};
+}
+
+void Promises::begin_intent(KeyId key, const storage::Version& ballot, Instant until) {
+  Busy& busy = make_busy(key)->second;
+  ++busy.stores;
+  if (ballot != busy.promise && ballot.hlc <= busy.promise.hlc) return;
+  busy.promise = ballot;
+  busy.locked_until = until;
 }
 
 void Promises::end_store(KeyId key, uint64_t stored) {

@@ -42,10 +42,10 @@ class Promises {
     bool meets_hold = false;  // kGranted: of another ballot
   };
   // A promise is a lock until `until`. A higher ballot waits for that, and for the key's writes
-  // that are on their way to the disk, since it must read them. One that `holds` waits for no
-  // lock, and gets kHeld.
+  // that are on their way to the disk, since it must read them. One that `holds` or
+  // `gives_way` waits for no lock, and gets kHeld.
   Answer ask(KeyId key, const storage::Version& ballot, bool reads, Instant now, Instant until,
-             bool holds = false);
+             bool holds = false, bool gives_way = false);
   // kHeld: the hold has lapsed.
   Answer read(KeyId key, Instant now) const;
   bool has_holds() const { return holds_ > 0; }
@@ -62,6 +62,8 @@ class Promises {
   Passage judge_store(KeyId key, uint64_t version) const;
   // The record enters the queue of the disk, and leaves it.
   void begin_store(KeyId key, uint64_t version);
+  // The same, and the ballot has the lock until then, unless its intent is resolved already.
+  void begin_intent(KeyId key, const storage::Version& ballot, Instant until);
   void end_store(KeyId key, uint64_t stored = 0);
 
   // Grows with each store, and never falls, not even by a restart.

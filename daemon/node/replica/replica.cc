@@ -51,7 +51,7 @@ void Replica::parse(std::string_view entries) {
     entry.key = reader.take(head.key_bytes);
     if (carries_record(head.verb)) entry.record = reader.take(head.record_bytes);
     if (!reader.is_sound() || entries_.size() == kBatchEntriesMax || head.verb > Verb::kRepair ||
-        head.wanted > storage::Wanted::kWhole || entry.key.size() > kKeyBytesMax) {
+        head.wanted > storage::Wanted::kWhole || entry.key.size() > kStoredKeyBytesMax) {
       ++runtime_.metrics.replica_refusals;
       return;
     }
@@ -130,7 +130,8 @@ void Replica::ask(const Asker& asker, const Entry& entry, uint32_t partition, An
   const bool is_blind = head.wanted == storage::Wanted::kIfTyped;
   const Promises::Answer answer =
       promises_.ask(key, {head.time, asker.id}, head.may_retry != 0, now,
-                    now + std::chrono::milliseconds(head.lease_ms), head.holds != 0);
+                    now + std::chrono::milliseconds(head.lease_ms), head.holds != 0,
+                    head.gives_way != 0);
   if (answer.verdict == Promises::Answer::kWaits) return wait(key, asker, entry, answer.until);
   if (answer.verdict == Promises::Answer::kHeld) return answers.add(head.round, ReplyHead::kHeld);
   if (answer.verdict == Promises::Answer::kRefused)
@@ -245,10 +246,16 @@ void Replica::store(const Entry& entry, Stores& stores, storage::MergeRecords& m
                     record->version.hlc, is_weak};
   if (const auto status = check_store(entry, *record, store, stores.asker.epoch);
       status != ReplyHead::kOk) {
-    release(store.key, record->version);
+    release(store.key, {store.version, stores.asker.id});
     return answers.add(head.round, status);
   }
-  promises_.begin_store(store.key, record->version.hlc);
+  if (head.verb == Verb::kIntend) {
+    if (!is_sweep_due_) sweep_later();
+    promises_.begin_intent(store.key, {store.version, stores.asker.id},
+                           runtime_.now.at + std::chrono::milliseconds(head.lease_ms));
+  } else {
+    promises_.begin_store(store.key, store.version);
+  }
   ++writes_[store.partition % writes_.size()];
   ++runtime_.metrics.replica_merges;
   guard_.take_room(entry.record.size());
@@ -288,7 +295,7 @@ ReplyHead::Status Replica::check_store(const Entry& entry, const RecordView& rec
   if (disk_.is_doubtful && (verb != Verb::kRepair || !record.causal.empty()))
     return ReplyHead::kLater;
   using Write = DiskGuard::Write;
-  const bool is_new = verb == Verb::kStore || verb == Verb::kWeak;
+  const bool is_new = verb != Verb::kSettle && verb != Verb::kRepair;
   if (!guard_.has_room(!is_key(record) ? Write::kDeletion
                        : is_new        ? Write::kValue
                                        : Write::kRepair,

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "daemon/node/values/command_table.h"
-#include "daemon/node/values/decision.h"
 #include "daemon/node/values/lua/script.h"
 #include "daemon/node/values/script_record.h"
 #include "daemon/node/values/simple_steps.h"
@@ -45,19 +44,8 @@ pb::StepOutcome run_step(const pb::AtomicStep& step, Keyspace& keyspace) {
   Key unknown;
   Key* const found = keyspace.find(step.key());
   Key& key = found != nullptr ? *found : unknown;
-  switch (step.kind()) {
-    case pb::AtomicStep::KEEP_SCRIPT:
-      return keep_script(step, key);
-    case pb::AtomicStep::DECIDE:
-      return decide(step.decide(), key);
-    case pb::AtomicStep::LOCK: {  // the coordinator sets the lock itself
-      pb::AtomicStep read;
-      read.set_omits_value(!step.wants_value());
-      return run_simple_step(read, key, keyspace);
-    }
-    default:
-      return run_simple_step(step, key, keyspace);
-  }
+  return step.kind() == pb::AtomicStep::KEEP_SCRIPT ? keep_script(step, key)
+                                                    : run_simple_step(step, key, keyspace);
 }
 
 // What the simple steps on one key can return at most, if that is above their limit; else 0.
@@ -76,7 +64,7 @@ size_t refused_bytes(const pb::AtomicCommand& command, const AtomicState& state)
 }  // namespace
 
 bool only_reads(const pb::AtomicCommand& command) {
-  return !command.steps().empty() && !command.has_unlock() &&
+  return !command.steps().empty() &&
          std::ranges::all_of(command.steps(), [](const pb::AtomicStep& step) {
            return step.kind() == pb::AtomicStep::GET || step.is_read_only();
          });

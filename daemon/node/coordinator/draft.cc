@@ -1,0 +1,308 @@
+#include "daemon/node/coordinator/draft.h"
+
+#include <algorithm>
+#include <cassert>
+#include <utility>
+
+#include "daemon/node/coordinator/causal_context.h"
+#include "daemon/node/coordinator/causal_write.h"
+#include "daemon/node/time/expiry_clock.h"
+#include "daemon/node/values/steps.h"
+#include "storage/hlc.h"
+#include "storage/intent.h"
+
+namespace torc::node {
+namespace {
+
+using storage::RecordView;
+
+// The commands behind so many bytes of answers wait for the next attempt.
+constexpr size_t kAnswerBytesMax = 256 << 10;
+// A write after a WATCH can have a ballot this much before it: a daemon that restarts skips 4 s.
+constexpr uint64_t kClockLag = storage::Hlc::from_ms(10'000);
+
+}  // namespace
+
+Outcome wrong_type(bool is_causal) {
+  return {ErrorReply{ErrorReply::kWrongType, wrong_type_text(is_causal)}};
+}
+
+Keyspace keyspace_for(std::span<Key> keys, const RunFacts& facts) {
+  Keyspace keyspace{.keys = keys,
+                    .now_ms = facts.past_ms,
+                    .margin_ms = std::max(facts.begin_ms.value_or(0), facts.past_ms) - facts.past_ms,
+                    .is_hurried = !facts.may_take_long};
+  keyspace.pages = facts.pages;
+  keyspace.limits = facts.limits;
+  return keyspace;
+}
+
+void note_needs(const Keyspace& keyspace, const RunFacts& facts, Run& run) {
+  if ((keyspace.has_read_time && !facts.knows_time) ||
+      (keyspace.has_begun_lifetime && !facts.begin_ms)) {
+    run.need = Run::Need::kTime;
+  }
+  if (keyspace.is_cut_short) run.need = Run::Need::kThread;
+}
+
+Draft::Draft(std::string_view key, const Copy& base, const RunFacts& facts, Run& run)
+    : key_(key),
+      base_(base),
+      facts_(facts),
+      run_(run),
+      record_(base.view()),
+      log_(KeyLog::of(record_, facts.purged)),
+      has_value_(base.is_whole()),
+      is_causal_(record_.has_siblings()),
+      must_store_(facts.must_store),
+      // Else two checkpoints of different roots could write the same pages, and the first yet win.
+      may_checkpoint_(facts.ballot &&
+                      (facts.is_agreed || !facts.rules.keeps(Rule::kCheckpointAgreed))) {
+  assert(record_.lock.empty());
+  run.alive_until = record_.expires_at();
+  record_.old.reset();
+  if (!record_.version || is_causal_) remove();
+  if (!record_.tombstone) record_.causal = {};
+  expire();
+  if (record_.tombstone) run.alive_until = 0;
+  // An owner whose time is ahead has shed it, and another may yet have the bytes.
+  if (record_.is_shed) run.need = Run::Need::kTime;
+}
+
+Outcome Draft::run(const Command& command) {
+  if (command.as<GetRequest>() != nullptr) {
+    must_store_ |= command.settling == Command::Settling::kFence;
+    if (command.settling != Command::Settling::kNone) checkpoint();
+    return get(command);
+  }
+  if (command.as<HealRequest>() != nullptr) return {IntegerReply{}};
+  if (!command.is_blind()) need_time_for(record_.expiry_ms);
+  if (const auto* const causal = command.as<CausalPutRequest>()) return put(*causal);
+  if (is_causal_) return wrong_type(true);
+  if (const auto* const atomic = command.as<AtomicRequest>()) return apply_steps(atomic->command);
+  if (command.commits != 0 && (base_.bytes != 0 || log_.forgotten >= command.commits))
+    return {PutReply{.existed = true}};
+  return put(*command.as<PutRequest>());
+}
+
+bool Draft::has_done_enough() const {
+  return answer_bytes_ > kAnswerBytesMax ||
+         work_ > (facts_.may_take_long ? kWorkMax : kQuickWorkMax);
+}
+
+std::string Draft::finish() {
+  if (!facts_.ballot || (!run_.has_effect && !must_store_)) return {};
+  if (!has_value_) run_.need = Run::Need::kValue;
+  if (run_.need != Run::Need::kNothing) return {};
+  if (needs_checkpoint() && storage::generation_of(record_.value) == 0 && !write_pages()) return {};
+  return encode();
+}
+
+// ---- Large collections
+
+bool Draft::needs_checkpoint() const {
+  return record_.type != ValueType::kString && has_value_ &&
+         storage::needs_checkpoint(record_.value);
+}
+
+void Draft::checkpoint() {
+  if (!std::exchange(may_checkpoint_, false) || !needs_checkpoint() ||
+      record_.value.data() + record_.value.size() != base_.record.data() + base_.record.size()) {
+    return;
+  }
+  if (storage::generation_of(record_.value) != 0) must_store_ |= write_pages();
+}
+
+bool Draft::write_pages() {
+  constexpr size_t kQuickRootBytesMax = 64 << 10;
+  if (!facts_.may_take_long && record_.value.size() > kQuickRootBytesMax) {
+    run_.need = Run::Need::kThread;
+    return false;
+  }
+  auto root = facts_.pages->checkpoint(key_, record_.value);
+  if (!root) {
+    run_.error = {ErrorReply::kError, "the stored collection is damaged: " + root.error().message()};
+    return false;
+  }
+  if (*root) record_.value = value_ = **std::move(root);
+  return root->has_value();
+}
+
+// ---- In a transaction
+
+Key Draft::key() {
+  need_time_for(record_.expiry_ms);
+  Key key{.name = key_, .state = {.expires_at_ms = record_.expiry_ms, .type = record_.type}};
+  if (!record_.tombstone || is_causal_) key.state.value.emplace(record_.value);
+  return key;
+}
+
+std::string Draft::intend(AtomicState state, std::string_view decision) {
+  assert(has_value_ && facts_.ballot);
+  const std::string kept = std::move(value_);  // after a checkpoint
+  const std::string log_before = log_.encode(facts_.ballot, false);
+  RecordView before = record_;
+  if (!kept.empty()) before.value = kept;
+  before.log = log_before;
+
+  set(std::move(state));
+  if (needs_checkpoint() && storage::generation_of(record_.value) == 0 && !write_pages()) return {};
+  log_.changed = log_.made = facts_.ballot.hlc;
+  const std::string log_after = log_.encode(facts_.ballot, false);
+  RecordView after = record_;
+  after.version = facts_.ballot;
+  after.log = log_after;
+  return storage::encode_intent(before, after, decision);
+}
+
+// ---- Commands
+
+std::string Draft::encode() const {
+  const std::string log = !facts_.is_blind
+                              ? log_.encode({facts_.ballot.hlc, facts_.writer}, run_.has_effect)
+                              : std::string(facts_.is_weak ? kWeakLog : "");
+  RecordView record = record_;
+  record.version = facts_.ballot;
+  record.log = log;
+  return storage::encode(record);
+}
+
+void Draft::remove() {
+  record_ = {.tombstone = true, .causal = record_.causal};
+  has_value_ = true;
+}
+
+void Draft::set(std::string_view value, uint64_t expiry_ms, ValueType type) {
+  record_ = {.value = value, .expiry_ms = expiry_ms, .type = type};
+  has_value_ = true;
+}
+
+void Draft::set(AtomicState state) {
+  if (!state.value) return remove();
+  value_ = *std::move(state.value);
+  set(value_, state.expires_at_ms, state.type);
+}
+
+// The end of a value is written down: else a renewal that one owner holds could bring it back.
+void Draft::expire() {
+  if (record_.expiry_ms == 0 || record_.expiry_ms > facts_.past_ms) return;
+  remove();
+  must_store_ |= facts_.rules.keeps(Rule::kEndIsWritten);
+}
+
+void Draft::need_time_for(uint64_t expiry_ms) {
+  if (expiry_ms > facts_.past_ms && !facts_.knows_time) run_.need = Run::Need::kTime;
+}
+
+void Draft::note_write(bool has_changed, uint64_t made) {
+  run_.has_effect = true;
+  log_.made = made;
+  if (has_changed) log_.changed = facts_.ballot.hlc;
+}
+
+// All commands of an attempt wait at the same time, so a read can count as the first, unless it
+// has a place in a pipeline.
+Outcome Draft::get(const Command& command) {
+  if (command.place == 0 || !run_.has_effect) return get(command, base_);
+  if (!has_value_) run_.need = Run::Need::kValue;
+  Copy present{encode()};
+  present.bytes = present.record.size();
+  return get(command, present);
+}
+
+Outcome Draft::get(const Command& command, const Copy& copy) {
+  const RecordView stored = copy.view();
+  need_time_for(stored.expires_at());
+  const size_t bytes_max = command.as<GetRequest>()->bytes_max;
+  const bool is_shown =
+      stored.is_live(facts_.past_ms) && (bytes_max == 0 || copy.bytes <= bytes_max);
+  if (is_shown && !copy.is_whole()) run_.need = Run::Need::kValue;
+  if (run_.need != Run::Need::kNothing) return {};
+  const size_t kept = copy.record.size() - (is_shown ? 0 : stored.value.size());
+  answer_bytes_ += kept;
+  return read_outcome(command, {copy.record.substr(0, kept), copy.bytes}, facts_);
+}
+
+Outcome Draft::put(const PutRequest& request) {
+  PutReply reply{.existed = !record_.tombstone, .version = facts_.ballot};
+  uint64_t made = facts_.ballot.hlc;
+  if (request.kept_under) {
+    made = request.kept_under->hlc;
+    // Nobody knows any more whether the key was deleted since (repair/handoff.h).
+    if (log_.made == 0 && made <= log_.forgotten) {
+      if (!request.written_at_ms) return {reply};
+      if (facts_.may_be_out)
+        return {ErrorReply{ErrorReply::kUnavailable, "this daemon may be out"}};
+    }
+  } else if (request.written_at_ms) {
+    made = std::min(made, storage::Hlc::from_ms(*request.written_at_ms + 1) - 1);
+  }
+  if ((request.kept_under || request.written_at_ms) && log_.made >= made) return {reply};
+  if (request.expires_in_ms > 0 && !facts_.begin_ms) run_.need = Run::Need::kTime;
+  // The deletion of nothing is stored, too: an older write may yet be handed over.
+  note_write(!request.tombstone || reply.existed, made);
+  if (request.tombstone) {
+    remove();
+  } else {
+    set(request.value,
+        request.expires_in_ms   ? expiry_in(*request.expires_in_ms, facts_.begin_ms.value_or(0))
+        : request.expires_at_ms ? expiry_at(*request.expires_at_ms)
+                                : 0,
+        ValueType::kString);
+    expire();
+  }
+  return {reply};
+}
+
+Outcome Draft::put(const CausalPutRequest& request) {
+  if (!record_.tombstone) return wrong_type(false);
+  const auto written = write_causal(request, record_.causal, facts_.ballot);
+  if (!written) return {written.error()};
+  if (!written->warning.empty()) run_.warning = written->warning;
+  if (written->encoded != record_.causal) {
+    record_.causal = causal_ = written->encoded;
+    is_causal_ = record_.has_siblings();
+    work_ += causal_.size() / kBytesPerWork;
+    note_write(true, facts_.ballot.hlc);
+  }
+  return {PutReply{.existed = written->has_replaced, .version = facts_.ballot}};
+}
+
+bool Draft::is_as_watched(const pb::AtomicCommand& command) const {
+  if (command.had_value() == record_.tombstone) return false;
+  if (log_.changed != 0) return log_.changed == command.watched_hlc();
+  return command.watched_at() > log_.forgotten + kClockLag;
+}
+
+Outcome Draft::apply_steps(const pb::AtomicCommand& command) {
+  AtomicReply reply;
+  if (command.is_watched() && !is_as_watched(command)) {
+    reply.outcome.set_is_changed(true);
+    return {std::move(reply)};
+  }
+  if (command.kept_hlc() != 0 && log_.made >= command.kept_hlc()) {
+    reply.outcome.add_steps()->set_is_done(true);
+    return {std::move(reply)};
+  }
+  if (!has_value_) run_.need = Run::Need::kValue;
+  if (record_.type != ValueType::kString && !only_reads(command)) checkpoint();
+  const size_t elements = record_.type != ValueType::kString ? record_.value.size() : 0;
+  if (!facts_.may_take_long && has_value_ && takes_long(command, elements))
+    run_.need = Run::Need::kThread;
+  if (run_.need != Run::Need::kNothing) return {};
+
+  Key changed = key();
+  Keyspace keyspace = keyspace_for({&changed, 1}, facts_);
+  reply.outcome = apply(command, keyspace);
+  work_ += keyspace.work;
+  answer_bytes_ += keyspace.answer_bytes();
+  note_needs(keyspace, facts_, run_);
+  if (reply.outcome.refused_bytes() > 0) return {LargeReply{reply.outcome.refused_bytes()}};
+  if (changed.is_written) {
+    set(std::move(changed.state));
+    note_write(true, std::min(facts_.ballot.hlc - 1, command.kept_hlc() - 1) + 1);
+  }
+  return {std::move(reply)};
+}
+
+}  // namespace torc::node

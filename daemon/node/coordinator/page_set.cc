@@ -1,0 +1,100 @@
+#include "daemon/node/coordinator/page_set.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace torc::node {
+namespace {
+
+// A generation is a random number.
+uint64_t cache_place_of(const storage::PageId& id) {
+  return id.generation + (id.number << 20);
+}
+
+size_t cached_bytes_of(const PageBytes& page) {
+  constexpr size_t kEntryBytes = 160;
+  return page != nullptr ? page->size() + kEntryBytes : 0;
+}
+
+}  // namespace
+
+const PageBytes* PageCache::find(const storage::PageId& id) {
+  const uint64_t place = cache_place_of(id);
+  auto at = recent_.find(place);
+  if (at == recent_.end()) {
+    auto earlier = earlier_.extract(place);
+    if (earlier.empty()) return nullptr;
+    recent_bytes_ += cached_bytes_of(earlier.mapped().bytes);
+    at = recent_.insert(std::move(earlier)).position;
+  }
+  return at->second.id == id ? &at->second.bytes : nullptr;
+}
+
+void PageCache::add(const storage::PageId& id, PageBytes bytes) {
+  constexpr size_t kPagesMin = 16;
+  if (bytes->size() > bytes_max_ / kPagesMin) return;
+  if (recent_bytes_ > bytes_max_ / 2) {
+    earlier_ = std::exchange(recent_, {});
+    recent_bytes_ = 0;
+  }
+  earlier_.erase(cache_place_of(id));
+  Entry& entry = recent_[cache_place_of(id)];
+  recent_bytes_ += cached_bytes_of(bytes) - cached_bytes_of(entry.bytes);
+  entry = {id, std::move(bytes)};
+}
+
+std::optional<std::string_view> PageSet::find(std::string_view key, const storage::PageId& id) {
+  if (const auto at = pages_.find(id); at != pages_.end()) return *at->second;
+  if (const PageBytes* const cached = cache_ != nullptr ? cache_->find(id) : nullptr)
+    return **cached;
+  if (wanted_.empty() || wanted_.back().id != id) wanted_.push_back({std::string(key), id});
+  return std::nullopt;
+}
+
+Result<std::optional<std::string>> PageSet::checkpoint(std::string_view key,
+                                                       std::string_view root) {
+  const uint64_t generation = storage::generation_of(root);
+  if (const auto done = roots_.find(key); done != roots_.end() && generation != 0)
+    return done->second;
+  lacks_generation_ |= generation == 0 && generation_ == 0;
+  if (generation == 0 && lacks()) return std::nullopt;
+  auto done = storage::checkpoint(key, root, generation == 0 ? generation_++ : 0, *this);
+  if (!done && done.error().code() == StatusCode::kBusy) return std::nullopt;
+  if (!done) return std::unexpected(done.error());
+  std::vector<Page>& changes = generation == 0 ? made_ : changed_;
+  for (auto& [id, bytes] : done->written) {
+    changes.push_back({std::string(key), id, std::make_shared<std::string>(std::move(bytes))});
+    if (generation != 0) add(id, changes.back().bytes);
+  }
+  for (const uint64_t number : done->deleted)
+    changes.push_back({std::string(key), {generation, number, 0}});
+  if (generation != 0) roots_.emplace(key, done->root);
+  return std::move(done->root);
+}
+
+void PageSet::prepare(PageCache* cache, uint64_t generation) {
+  cache_ = cache;
+  generation_ = generation >> 1 | 1;
+  lacks_generation_ = false;
+  made_.clear();
+}
+
+std::vector<PageSet::Page> PageSet::take_wanted() {
+  std::ranges::sort(wanted_, {}, &Page::id);
+  wanted_.erase(std::ranges::unique(wanted_, {}, &Page::id).begin(), wanted_.end());
+  return std::exchange(wanted_, {});
+}
+
+void PageSet::add(const storage::PageId& id, PageBytes bytes) {
+  bytes_ += bytes->size();
+  pages_.emplace(id, std::move(bytes));
+}
+
+std::vector<PageSet::Page> PageSet::take_changes() {
+  std::ranges::move(made_, std::back_inserter(changed_));
+  made_.clear();
+  return std::exchange(changed_, {});
+}
+
+}  // namespace torc::node

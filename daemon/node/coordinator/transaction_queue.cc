@@ -1,0 +1,201 @@
+#include "daemon/node/coordinator/transaction_queue.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "daemon/node/coordinator/request_rules.h"
+#include "daemon/node/values/steps.h"
+
+namespace torc::node {
+namespace {
+
+// Of transactions that run together. The more keys, the likelier one of them makes all wait.
+constexpr size_t kSharedKeysMax = 48;
+constexpr size_t kSharedMax = 256;
+constexpr uint64_t kStartCookie = 0;  // any other is the number of one that has waited too long
+
+size_t bytes_of(const TransactionRequest& request) {
+  size_t bytes = 0;
+  for (const pb::AtomicStep& step : request.command.steps()) bytes += step.value().size();
+  return bytes;
+}
+
+}  // namespace
+
+void TransactionQueue::on_request(RequestId id, TransactionRequest request, Instant deadline) {
+  constexpr Duration kTimePerKey = std::chrono::microseconds(200);
+  for (const TransactionRequest::Key& key : request.keys) {
+    auto refusal = refusal_of_level(runtime_, context_.cluster, key.name, request.level);
+    if (refusal) return runtime_.answer(id, *std::move(refusal));
+  }
+  const size_t bytes = bytes_of(request);
+  if (deadline == Instant()) deadline = runtime_.now.at + request_timeout(*context_.cluster.view);
+  if (request.keys.size() >= Window::kCommandsMax) deadline += request.keys.size() * kTimePerKey;
+  deadline += 4 * carrying_time(bytes);
+
+  const bool watches = std::ranges::any_of(
+      request.keys, [](const TransactionRequest::Key& key) { return key.watch.is_watched(); });
+  const bool needs_locks = watches || !only_reads(request.command);
+  const bool may_share =
+      request.level == Level() && bytes <= kSmallBytesMax && request.keys.size() <= kSharedKeysMax;
+  const uint64_t number = ++last_number_;
+  Entry& entry = entries_[number] = {
+      {id, std::make_shared<TransactionRequest>(std::move(request)), deadline},
+      may_share ? Sharing::kAny : Sharing::kNone};
+  if (needs_locks) enter_lines(number, entry);
+  if (entry.lines.empty() && ready_.empty() && running_keys_ < kRunningKeysMax)
+    return start({number});
+  wait(number, entry);
+  start_soon();
+}
+
+void TransactionQueue::enter_lines(uint64_t number, Entry& entry) {
+  entry.lines.reserve(entry.client.request->keys.size());
+  for (const TransactionRequest::Key& key : entry.client.request->keys) {
+    Line& line = *entry.lines.emplace_back(&lines_[key.name]);
+    entry.behind += line.empty() ? 0 : 1;
+    line.push_back(number);
+  }
+}
+
+void TransactionQueue::wait(uint64_t number, Entry& entry) {
+  entry.is_running = false;
+  if (entry.behind == 0) ready_.insert(number);
+  entry.timer = runtime_.deadlines.set(last_begin_of(entry), *this, number);
+}
+
+// At the end of the turn, so that all of it can share a decision.
+void TransactionQueue::start_soon(Duration delay) {
+  if (!ready_.empty() && !std::exchange(is_start_due_, true))
+    runtime_.deadlines.set(runtime_.now.at + delay, *this, kStartCookie);
+}
+
+void TransactionQueue::on_deadline(uint64_t cookie) {
+  if (cookie != kStartCookie) {
+    refuse(cookie, {ErrorReply::kUnavailable,
+                    "nothing has happened: other transactions have kept its keys busy"});
+    return start_soon();
+  }
+  is_start_due_ = false;
+  // Not those that end at once, and are ready again.
+  for (size_t left = ready_.size(); left > 0 && !ready_.empty() && running_keys_ < kRunningKeysMax;
+       --left) {
+    start(gather(*ready_.begin()));
+  }
+}
+
+TransactionQueue::Numbers TransactionQueue::gather(uint64_t first) const {
+  Numbers numbers{first};
+  auto at = entries_.find(first);
+  const Sharing sharing = at->second.sharing;
+  size_t keys = at->second.lines.size();
+  if (sharing == Sharing::kNone || keys == 0) return numbers;
+  // A slow script is to hold up only its own keys.
+  bool with_script = has_script(at->second.client.request->command);
+  bool with_strangers = false;
+  for (size_t looks = 0; ++at != entries_.end() && looks < kSharedMax; ++looks) {
+    const auto& [number, entry] = *at;
+    if (entry.sharing == Sharing::kNone || entry.lines.empty() || entry.is_running) continue;
+    const size_t new_keys = entry.lines.size() - entry.behind;
+    const auto follows_these = [&, own = number](const Line* line) {
+      const auto place = std::ranges::lower_bound(*line, own);
+      return place == line->begin() || std::ranges::binary_search(numbers, *std::prev(place));
+    };
+    const bool is_alike = new_keys == 0 && entry.lines.size() == keys;
+    const bool is_stranger = with_strangers || entry.behind == 0;
+    const bool is_script = with_script || has_script(entry.client.request->command);
+    if (keys + new_keys > kSharedKeysMax || (is_stranger && is_script) ||
+        (!is_alike && std::min(sharing, entry.sharing) == Sharing::kSameKeys) ||
+        (entry.behind > 0 && !std::ranges::all_of(entry.lines, follows_these))) {
+      continue;
+    }
+    with_strangers = is_stranger;
+    with_script = is_script;
+    keys += new_keys;
+    numbers.push_back(number);
+  }
+  return numbers;
+}
+
+void TransactionQueue::start(const Numbers& numbers) {
+  std::vector<Transaction::Client> clients;
+  clients.reserve(numbers.size());
+  for (const uint64_t number : numbers) {
+    Entry& entry = entries_.at(number);
+    entry.is_running = true;
+    runtime_.deadlines.cancel(std::exchange(entry.timer, 0));
+    ready_.erase(number);
+    clients.push_back(entry.client);
+  }
+  Entry& entry = entries_.at(numbers.front());
+  const size_t keys = numbers.size() > 1
+                          ? kSharedKeysMax
+                          : std::min(entry.client.request->keys.size(), Window::kCommandsMax);
+  running_keys_ += keys;
+  const auto transaction = entry.transaction = std::make_shared<Transaction>(
+      context_, std::move(clients), [this, numbers, keys](const Transaction::End& end) {
+        running_keys_ -= keys;
+        on_end(numbers, end);
+      });
+  entry.lines.empty() ? transaction->look() : transaction->lock();
+}
+
+void TransactionQueue::on_end(const Numbers& numbers, const Transaction::End& end) {
+  constexpr uint32_t kErrorsMax = 3;
+  bool has_locked = false;
+  for (size_t i = 0; i < numbers.size(); ++i) {
+    Entry& entry = entries_.at(numbers[i]);
+    entry.transaction.reset();
+    has_locked = !entry.lines.empty();
+    if (i < end.answered) {
+      remove(numbers[i]);
+    } else if (end.error && !end.is_shared &&
+               (!end.may_pass || ++entry.errors == kErrorsMax || 
+                runtime_.now.at >= last_begin_of(entry))) {
+      refuse(numbers[i], *end.error);
+    } else if (!has_locked) {
+      // The keys have changed too often, so it takes locks, behind those that wait for them.
+      auto moved = entries_.extract(numbers[i]);
+      moved.key() = ++last_number_;
+      Entry& last = entries_.insert(std::move(moved)).position->second;
+      enter_lines(last_number_, last);
+      wait(last_number_, last);
+    } else {
+      if (end.error && end.is_shared)
+        entry.sharing = entry.sharing == Sharing::kAny ? Sharing::kSameKeys : Sharing::kNone;
+      wait(numbers[i], entry);
+    }
+  }
+  const bool pauses = end.answered == 0 && has_locked;
+  start_soon(std::chrono::microseconds(pauses ? 1 + runtime_.env.random() % 2000 : 0));
+}
+
+// Not its deadline: one that begins at the last moment ends with an unknown outcome.
+Instant TransactionQueue::last_begin_of(const Entry& entry) const {
+  return entry.client.deadline - request_timeout(*context_.cluster.view) / 5;
+}
+
+void TransactionQueue::refuse(uint64_t number, const ErrorReply& error) {
+  const Transaction::Client& client = entries_.at(number).client;
+  runtime_.answer(client.id, error, client.deadline);
+  remove(number);
+}
+
+void TransactionQueue::remove(uint64_t number) {
+  const auto removed = entries_.extract(number);
+  const Entry& entry = removed.mapped();
+  ready_.erase(number);
+  for (size_t i = 0; i < entry.lines.size(); ++i) {
+    Line& line = *entry.lines[i];
+    const bool was_first = line.front() == number;
+    line.erase(std::ranges::lower_bound(line, number));
+    if (line.empty()) {
+      lines_.erase(entry.client.request->keys[i].name);
+    } else if (was_first) {
+      Entry& next = entries_.at(line.front());
+      if (--next.behind == 0 && !next.is_running) ready_.insert(line.front());
+    }
+  }
+}
+
+}  // namespace torc::node

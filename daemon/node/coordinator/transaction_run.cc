@@ -1,0 +1,132 @@
+#include "daemon/node/coordinator/transaction_run.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "daemon/node/coordinator/draft.h"
+#include "daemon/node/values/steps.h"
+
+namespace torc::node {
+namespace {
+
+// The keys of a transaction while its requests change them.
+class Drafts {
+ public:
+  Drafts(TransactionRun& transaction, const RunFacts& facts)
+      : transaction_(transaction), facts_(facts) {
+    drafts_.reserve(transaction.keys.size());
+    keys_.reserve(transaction.keys.size());
+    for (KeyRun& key : transaction.keys) {
+      key.facts.pages = facts.pages;
+      key.facts.may_take_long = facts.may_take_long;
+      Draft& draft = drafts_.emplace_back(key.name, key.base, key.facts, run_);
+      key.alive_until = run_.alive_until;
+      draft.checkpoint();
+      keys_.push_back(draft.key());
+    }
+  }
+
+  Run::Need need() const { return run_.need; }
+  bool has_done_enough() const { return work_ > (facts_.may_take_long ? kWorkMax : kQuickWorkMax); }
+
+  Reply run(const TransactionRequest& request) {
+    size_t elements = 0;
+    places_.clear();
+    for (const TransactionRequest::Key& key : request.keys) {
+      const size_t place =
+          transaction_.requests.size() == 1
+              ? places_.size()
+              : static_cast<size_t>(std::ranges::lower_bound(keys_, key.name, {}, &Key::name) -
+                                    keys_.begin());
+      places_.push_back(place);
+      const Key& found = keys_[place];
+      if (drafts_[place].is_causal() && (key.needs_value || !only_reads(request.command)))
+        return ErrorReply{ErrorReply::kWrongType, wrong_type_text(true)};
+      if (key.watch.is_watched() && (found.is_written || !drafts_[place].is_as_watched(key.watch))) {
+        AtomicReply changed;
+        changed.outcome.set_is_changed(true);
+        return changed;
+      }
+      if (found.state.type != ValueType::kString) elements += found.state.value->size();
+    }
+    if (!facts_.may_take_long && takes_long(request.command, elements))
+      run_.need = Run::Need::kThread;
+    if (run_.need != Run::Need::kNothing) return {};
+
+    own_.clear();
+    for (const size_t place : places_) own_.push_back(std::move(keys_[place]));
+    Keyspace keyspace = keyspace_for(own_, facts_);
+    pb::AtomicOutcome outcome = apply(request.command, keyspace);
+    for (size_t i = 0; i < own_.size(); ++i) keys_[places_[i]] = std::move(own_[i]);
+    work_ += keyspace.work;
+    note_needs(keyspace, facts_, run_);
+    if (outcome.refused_bytes() > 0) return LargeReply{outcome.refused_bytes()};
+    return AtomicReply{std::move(outcome)};
+  }
+
+  void finish() {
+    size_t bytes = 0;
+    for (size_t i = 0; i < keys_.size() && run_.need == Run::Need::kNothing; ++i) {
+      KeyRun& key = transaction_.keys[i];
+      key.is_intent = keys_[i].is_written;
+      key.record = key.is_intent ? drafts_[i].intend(std::move(keys_[i].state), transaction_.decision)
+                                 : drafts_[i].finish();
+      key.needs_checkpoint = drafts_[i].needs_checkpoint();
+      bytes += key.is_intent ? drafts_[i].value_bytes() : 0;
+    }
+    if (facts_.pages->lacks() && run_.need == Run::Need::kNothing) run_.need = Run::Need::kPages;
+    transaction_.error = run_.error;
+    if (bytes > TransactionRequest::kBytesMax)
+      transaction_.error = too_large_error("write", TransactionRequest::kBytesMax);
+  }
+
+ private:
+  TransactionRun& transaction_;
+  const RunFacts& facts_;
+  Run run_;
+  std::vector<Draft> drafts_;
+  std::vector<Key> keys_;
+  uint64_t work_ = 0;
+  // Of one request, which sees no other keys.
+  std::vector<size_t> places_;
+  std::vector<Key> own_;
+};
+
+}  // namespace
+
+ErrorReply too_large_error(const std::string& verb, size_t bytes_max) {
+  return {ErrorReply::kTooBig, "the transaction would " + verb + " more than " +
+                                   std::to_string(bytes_max >> 20) + " MiB of values"};
+}
+
+void TransactionRun::take_time(std::optional<uint64_t> now_ms, std::optional<uint64_t> begin_ms) {
+  facts_ = {.past_ms = now_ms.value_or(0), .knows_time = now_ms.has_value(), .begin_ms = begin_ms};
+  for (const KeyRun& key : keys) {
+    facts_.past_ms = std::max(facts_.past_ms, key.facts.past_ms);
+    facts_.knows_time |= key.facts.knows_time;
+  }
+  // A look has judged each expiry by the time at which it began, and stores no end.
+  for (KeyRun& key : keys) {
+    if (!key.facts.ballot) continue;
+    key.facts.past_ms = facts_.past_ms;
+    key.facts.knows_time = facts_.knows_time;
+  }
+}
+
+Run::Need TransactionRun::run(PageSet& pages, bool may_take_long) {
+  constexpr size_t kQuickKeysMax = 2048;
+  if (!may_take_long && keys.size() > kQuickKeysMax) return need = Run::Need::kThread;
+  facts_.pages = &pages;
+  facts_.may_take_long = may_take_long;
+  facts_.limits = limits;
+  Drafts drafts(*this, facts_);
+  replies.clear();
+  for (const RequestPointer& request : requests) {
+    if (drafts.need() != Run::Need::kNothing || drafts.has_done_enough()) break;
+    replies.push_back(drafts.run(*request));
+  }
+  drafts.finish();
+  return need = drafts.need();
+}
+
+}  // namespace torc::node

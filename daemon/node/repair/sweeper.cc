@@ -1,0 +1,146 @@
+#include "daemon/node/repair/sweeper.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "storage/collection.h"
+#include "storage/hlc.h"
+
+namespace torc::node {
+
+void Sweeper::note(uint32_t partition, const storage::Leftovers& found) {
+  if (found.empty()) {
+    found_.erase(partition);
+    return;
+  }
+  found_[partition] = found;
+  if (!is_due_) look_later();
+}
+
+void Sweeper::look_later() {
+  is_due_ = true;
+  runtime_.deadlines.set(runtime_.now.at + std::chrono::seconds(2), *this, 0);
+}
+
+void Sweeper::on_deadline(uint64_t /*cookie*/) {
+  partition_ = 0;
+  leftover_.reset();
+  sweep_next();
+}
+
+void Sweeper::sweep_next() {
+  if (leftover_ && !has_failed_) {
+    if (const auto at = found_.find(partition_); at != found_.end()) at->second.erase(*leftover_);
+  }
+  has_failed_ = false;
+  // What is younger, its coordinator is likely to finish.
+  const auto age_ms = request_timeout(*cluster_.view) / std::chrono::milliseconds(1);
+  const uint64_t old = runtime_.clock() - storage::Hlc::from_ms(age_ms);
+  for (auto at = found_.lower_bound(partition_); at != found_.end();) {
+    const auto& [partition, leftovers] = *at;
+    if (std::exchange(partition_, partition) != partition) leftover_.reset();
+    const auto owners = cluster_.view->owners(partition);
+    if (leftovers.empty() || !contains(owners, cluster_.self)) {
+      at = found_.erase(at);
+      continue;
+    }
+    const auto first =
+        std::ranges::find_if(owners, [this](NodeId owner) { return cluster_.is_live(owner); });
+    const auto next =
+        std::find_if(leftover_ ? leftovers.upper_bound(*leftover_) : leftovers.begin(),
+                     leftovers.end(), [old](const auto& one) { return one.second <= old; });
+    if (first == owners.end() || *first != cluster_.self || next == leftovers.end()) {
+      ++at;
+      continue;
+    }
+    const std::string& key = leftover_.emplace(next->first);
+    if (storage::is_decision_key(key)) return finish_decision(key);
+    if (!storage::is_page_key(key)) return run(settling(key));
+    generation_ = storage::generation_of_page(key);
+    return check_generation(Command::Settling::kNone);
+  }
+  is_due_ = false;
+  if (!found_.empty()) look_later();
+}
+
+void Sweeper::finish_decision(const std::string& key) {
+  run(settling(key), [this, key](const GetReply& decision) {
+    if (!decision.found) return;
+    std::vector<Command> resolving;
+    for (const std::string_view name :
+         storage::decode_collection(decision.value()).value_or(storage::Elements())) {
+      if (runtime_.keeps(Rule::kKeepDecision)) resolving.push_back(settling(std::string(name)));
+    }
+    run_all(std::move(resolving), [this, key] { run(deletion(key)); });
+  });
+}
+
+// Its pages were stored under ballots that this daemon has seen. So behind a fence no root that
+// names them can win any more, unless it is the one that was found.
+void Sweeper::check_generation(Command::Settling how) {
+  run(settling(generation_.key, how), [this, how](const GetReply& root) {
+    if (root.found && root.type != ValueType::kString &&
+        storage::generation_of(root.value()) == generation_.id) {
+      return;
+    }
+    if (how == Command::Settling::kNone && runtime_.keeps(Rule::kFenceGeneration))
+      return check_generation(Command::Settling::kFence);
+    delete_pages(0);
+  });
+}
+
+void Sweeper::delete_pages(uint64_t from, std::optional<std::string> after) {
+  constexpr uint32_t kKeysAtOnce = 1000;
+  if (from >= storage::kPositionsEnd) return;
+  ++running_;
+  runtime_.submit(*this, 0,
+                  storage::ReadPage{generation_.partition, static_cast<uint32_t>(from), kKeysAtOnce,
+                                    UINT32_MAX, std::move(after)});
+}
+
+void Sweeper::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
+  has_failed_ |= !result.status.ok();
+  if (const auto* const page = std::get_if<storage::ReadPageResult>(&result.value);
+      page != nullptr && !has_failed_) {
+    std::vector<Command> deleting;
+    for (const auto& [key, record] : page->keys) {
+      if (storage::is_page_key(key) && storage::generation_of_page(key) == generation_ &&
+          is_key(*storage::RecordView::parse(record))) {
+        deleting.push_back(deletion(key, {Level::kOne}));
+      }
+    }
+    const auto after = page->is_cut ? std::optional(page->keys.back().key) : std::nullopt;
+    const uint64_t next = after ? storage::position_of(*after) : page->next;
+    run_all(std::move(deleting), [this, next, after] { delete_pages(next, after); });
+  }
+  go_on();
+}
+
+void Sweeper::run(Command command, Then then) {
+  ++running_;
+  command.id = runtime_.inner.expect([this, then = std::move(then)](Reply& reply) {
+    has_failed_ |= std::holds_alternative<ErrorReply>(reply);
+    if (const auto* const read = std::get_if<GetReply>(&reply); read != nullptr && then) then(*read);
+    go_on();
+  });
+  coordinator_.run(std::move(command));
+}
+
+void Sweeper::run_all(std::vector<Command> commands, std::function<void()> then) {
+  waiting_ = std::move(commands);
+  then_ = std::move(then);
+}
+
+// After each step that has ended.
+void Sweeper::go_on() {
+  constexpr size_t kRunningMax = 128;
+  --running_;
+  if (has_failed_) waiting_.clear();
+  for (; running_ < kRunningMax && !waiting_.empty(); waiting_.pop_back())
+    run(std::move(waiting_.back()));
+  if (running_ > 0) return;
+  if (const auto then = std::exchange(then_, {}); then && !has_failed_) then();
+  if (running_ == 0) sweep_next();
+}
+
+}  // namespace torc::node

@@ -1,0 +1,89 @@
+#include "storage/intent.h"
+
+#include <algorithm>
+#include <cassert>
+#include <tuple>
+
+#include "storage/fixed_bytes.h"
+#include "storage/key_codec.h"
+#include "storage/record.pb.h"
+
+namespace torc::storage {
+namespace {
+
+constexpr std::string_view kOldDecisionWord = "slot";
+
+RecordView resolved_old(std::string_view key, RecordView record, std::string_view decision,
+                        std::string& bytes) {
+  const std::string_view lock = std::exchange(record.lock, {});
+  pb::OldDecision held;
+  if (!held.ParseFromArray(decision.data(), static_cast<int>(decision.size())) ||
+      held.lock() != lock || held.state() != pb::OldDecision::COMMITTED) {
+    return record;
+  }
+  const auto found = std::ranges::find(held.keys(), key, &pb::OldDecision::Key::name);
+  if (found == held.keys().end() || !found->has_written()) return record;
+  const pb::OldDecision::Written& written = found->written();
+  if (!written.has_value()) return {.version = record.version, .tombstone = true};
+  return {.version = record.version,
+          .value = bytes = written.value(),
+          .expiry_ms = written.expires_at_ms(),
+          .type = static_cast<ValueType>(written.type())};
+}
+
+}  // namespace
+
+std::string encode_intent(const RecordView& before, const RecordView& after,
+                          std::string_view decision_key) {
+  assert(decision_key.size() <= UINT8_MAX && !before.is_shed);
+  constexpr size_t kFixedBytes = 15;
+  std::string lock;
+  lock.reserve(kFixedBytes + decision_key.size() + before.log.size());
+  append_fixed(lock, static_cast<uint8_t>(decision_key.size()));
+  lock.append(decision_key);
+  append_fixed(lock, static_cast<uint8_t>(before.tombstone));
+  append_fixed(lock, before.type);
+  append_fixed(lock, before.expiry_ms);
+  append_fixed(lock, static_cast<uint32_t>(before.value.size()));
+  lock.append(before.log);
+  RecordView intent = after;
+  intent.version.node = {};
+  intent.lock = lock;
+  std::string encoded = encode(intent, before.value.size());
+  encoded.append(before.value);
+  return encoded;
+}
+
+std::string decision_key_of(const RecordView& intent) {
+  assert(!intent.lock.empty());
+  if (FixedReader reader(intent.lock); !intent.old)
+    return std::string(reader.take(reader.take<uint8_t>()));
+  pb::OldLock lock;
+  std::ignore = lock.ParseFromArray(intent.lock.data(), static_cast<int>(intent.lock.size()));
+  return std::string(kReservedPrefix).append(kOldDecisionWord) + std::to_string(lock.slot());
+}
+
+RecordView resolved(std::string_view key, const RecordView& intent,
+                    std::optional<std::string_view> decision, std::string& bytes) {
+  if (intent.old) return resolved_old(key, intent, decision.value_or(""), bytes);
+  FixedReader reader(intent.lock);
+  reader.take(reader.take<uint8_t>());
+  RecordView before{.version = intent.version, .tombstone = reader.take<uint8_t>() != 0};
+  before.type = reader.take<ValueType>();
+  before.expiry_ms = reader.take<uint64_t>();
+  const size_t border =
+      intent.value.size() - std::min<size_t>(reader.take<uint32_t>(), intent.value.size());
+  before.value = intent.value.substr(border);
+  before.log = reader.rest();
+  if (!decision) return before;
+  RecordView after = intent;
+  after.value = intent.value.substr(0, border);
+  after.lock = {};
+  return after;
+}
+
+bool is_old_decision_key(std::string_view key) {
+  return is_reserved(key) && key.substr(kReservedPrefix.size()).starts_with(kOldDecisionWord);
+}
+
+}  // namespace torc::storage
