@@ -17,6 +17,7 @@
 
 #include "daemon/ctl/files.h"
 #include "daemon/input/text.h"
+#include "daemon/input/toml_text.h"
 #include "daemon/password.h"
 
 namespace torc::ctl {
@@ -84,23 +85,72 @@ bool is_pattern(const std::string& text) {
   return utf8::is_valid(text) && text.size() <= kUserPatternBytesMax;
 }
 
+// What a user's line holds beside its name.
+struct UserLine {
+  std::vector<std::string> hashes;
+  std::vector<std::string> rights;
+  std::vector<std::string> keys;
+};
+
+std::expected<UserLine, std::string> new_user(const UserFlags& flags) {
+  UserLine line{{}, flags.rights, patterns_of(flags.keys)};
+  if (!std::ranges::all_of(line.keys, is_pattern)) {
+    return std::unexpected("a pattern of keys is UTF-8, and has at most " +
+                           std::to_string(kUserPatternBytesMax) + " bytes");
+  }
+  if (std::ranges::count(line.rights, "flush") > 0 && std::ranges::count(line.rights, "-flush") > 0)
+    return std::unexpected(kUserFlushRule);
+  return line;
+}
+
+// Of a string, or a list of them.
+std::vector<std::string> strings_in(const toml::node* node) {
+  if (node == nullptr) return {};
+  if (!node->is_array()) return {node->value_or(std::string())};
+  std::vector<std::string> strings;
+  for (const toml::node& item : *node->as_array()) strings.push_back(item.value_or(std::string()));
+  return strings;
+}
+
+// Its hash stays as it is: a daemon closes the connections of one that has gone.
+std::expected<UserLine, std::string> user_in_file(const UserFlags& flags) {
+  constexpr size_t kUsersBytesMax = 16 << 20;
+  const auto text = read_file(flags.file, kUsersBytesMax);
+  if (!text) return std::unexpected(text.error());
+  const auto wrong = [&](const std::string& why) {
+    return std::unexpected(flags.file + ": " + why);
+  };
+  const auto users = parse_toml(*text);
+  if (!users) return wrong(users.error());
+  const toml::table* const user = users->get_as<toml::table>(flags.name);
+  if (user == nullptr) return wrong("there is no user '" + flags.name + "'");
+  UserLine line{strings_in(user->get("password")), strings_in(user->get("rights")),
+                strings_in(user->get("keys"))};
+  if (line.hashes.empty() || !std::ranges::all_of(line.hashes, is_password_hash))
+    return wrong("user '" + flags.name + "' has no password that `torc user` has printed");
+  if (line.hashes.size() >= kUserPasswordsMax)
+    return wrong("user '" + flags.name +
+                 "' has two passwords already: delete the older, which is the first");
+  return line;
+}
+
 }  // namespace
 
 std::expected<void, std::string> make_user(const UserFlags& flags) {
   if (!is_user_name(flags.name)) return std::unexpected(kUserNameRule);
-  const std::vector<std::string> keys = patterns_of(flags.keys);
-  if (!std::ranges::all_of(keys, is_pattern)) {
-    return std::unexpected("a pattern of keys is UTF-8, and has at most " +
-                           std::to_string(kUserPatternBytesMax) + " bytes");
-  }
+  auto line = flags.file.empty() ? new_user(flags) : user_in_file(flags);
+  if (!line) return std::unexpected(line.error());
   const std::string password = input::plain_text(read_password());
   if (password.empty()) return std::unexpected("there is no password on standard input");
   std::string salt(kSaltBytes, '\0');
   if (RAND_bytes(reinterpret_cast<unsigned char*>(salt.data()), kSaltBytes) != 1) {
     return std::unexpected("the system gives no random numbers");
   }
-  print(to_toml(flags.name) + " = { password = " + to_toml(hash_password(password, salt)) +
-        ", rights = " + to_toml(flags.rights) + ", keys = " + to_toml(keys) + " }\n");
+  std::vector<std::string>& hashes = line->hashes;
+  hashes.push_back(hash_password(password, salt));
+  print(to_toml(flags.name) +
+        " = { password = " + (hashes.size() == 1 ? to_toml(hashes[0]) : to_toml(hashes)) +
+        ", rights = " + to_toml(line->rights) + ", keys = " + to_toml(line->keys) + " }\n");
   return {};
 }
 

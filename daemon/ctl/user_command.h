@@ -10,8 +10,9 @@ namespace torc::ctl {
 
 struct UserFlags {
   std::string name;
-  std::vector<std::string> rights;  // read, write, admin
+  std::vector<std::string> rights;  // of kUserRights
   std::vector<std::string> keys;    // patterns
+  std::string file{};  // if not empty: the user is the one in it, and gets a second password
 };
 
 // Prints the line.

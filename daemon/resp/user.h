@@ -1,5 +1,6 @@
 // User: who a connection speaks for, with the rights and the keys that the operator gave it. A
-// plain value that many sessions share; a change of the rights is another User.
+// plain value that many sessions share; a change of the rights is another User, and so is the same
+// name with its second password.
 #pragma once
 
 #include <algorithm>
@@ -14,9 +15,10 @@ namespace torc::resp {
 
 struct User {
   std::string name;
-  std::string password;  // its hash; not looked at here
+  std::string password;  // the hash of the one that it has logged in with; not looked at here
   bool may_read = false;
   bool may_write = false;
+  bool may_flush = false;
   bool is_admin = false;         // may change the cluster
   std::vector<node::Glob> keys;  // a key must match one of them
 
@@ -30,7 +32,8 @@ struct User {
   bool has_rights_of(const User& other) const {
     const auto is_kept = [&](const node::Glob& glob) { return std::ranges::count(keys, glob) > 0; };
     return may_read >= other.may_read && may_write >= other.may_write &&
-           is_admin >= other.is_admin && std::ranges::all_of(other.keys, is_kept);
+           may_flush >= other.may_flush && is_admin >= other.is_admin &&
+           std::ranges::all_of(other.keys, is_kept);
   }
   bool operator==(const User&) const = default;
 };

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -53,8 +54,44 @@ std::string redis_mistake(const std::string& pattern) {
          "\", or \"" + pattern.substr(0, tilde) + "[~]" + rest + "\" if that is meant";
 }
 
-std::expected<resp::UserPtr, std::string> parse_user(std::string name, const toml::node& node,
-                                                     std::vector<std::string>& mistakes) {
+// None unless it is one hash, or a list of few.
+std::vector<std::string> hashes_of(const toml::node* node) {
+  if (node == nullptr) return {};
+  const auto hashes = texts_of(node).value_or(std::vector{node->value_or(std::string())});
+  const bool is_sound =
+      hashes.size() <= kUserPasswordsMax && std::ranges::all_of(hashes, is_password_hash);
+  return is_sound ? hashes : std::vector<std::string>();
+}
+
+// REQUIRES: the user has its keys.
+std::expected<void, std::string> grant_rights(const toml::node* node, resp::User& user) {
+  const auto written = texts_of(node);
+  if (!written) return std::unexpected(std::string("expected a list of ") + kUserRightsWords);
+  std::set<std::string> rights;
+  for (const std::string& right : *written) {
+    if (std::ranges::count(kUserRights, input::lower_case(right)) == 0)
+      return std::unexpected("'" + right + "' is none of " + kUserRightsWords);
+    rights.insert(input::lower_case(right));
+  }
+  if (rights.contains("flush") && rights.contains("-flush")) return std::unexpected(kUserFlushRule);
+  user.may_read = rights.contains("read");
+  user.may_write = rights.contains("write");
+  user.is_admin = rights.contains("admin");
+  user.may_flush = rights.contains("flush") ||
+                   (user.may_write && user.may_use_all() && !rights.contains("-flush"));
+  return {};
+}
+
+resp::UserPtr find_user(const Users& users, std::string_view name, const std::string& hash) {
+  const auto found = users.find(name);
+  if (found == users.end()) return nullptr;
+  const auto user = std::ranges::find(found->second, hash, &resp::User::password);
+  return user != found->second.end() ? *user : nullptr;
+}
+
+std::expected<Users::mapped_type, std::string> parse_user(const std::string& name,
+                                                          const toml::node& node,
+                                                          std::vector<std::string>& mistakes) {
   const auto note = [&](const std::string& what) {
     mistakes.push_back("user '" + name + "': " + what);
   };
@@ -71,19 +108,8 @@ std::expected<resp::UserPtr, std::string> parse_user(std::string name, const tom
     }
   }
   resp::User user;
-  user.password = table->get("password") == nullptr
-                      ? ""
-                      : table->get("password")->value_exact<std::string>().value_or("");
-  if (!is_password_hash(user.password)) return wrong("password: expected what `torc user` prints");
-  const auto rights = texts_of(table->get("rights"));
-  if (!rights) return wrong("rights: expected a list of read, write, admin");
-  for (const std::string& written : *rights) {
-    const std::string right = input::lower_case(written);
-    if (right != "read" && right != "write" && right != "admin") {
-      return wrong("rights: '" + written + "' is none of read, write, admin");
-    }
-    (right == "read" ? user.may_read : right == "write" ? user.may_write : user.is_admin) = true;
-  }
+  const std::vector<std::string> hashes = hashes_of(table->get("password"));
+  if (hashes.empty()) return wrong("password: expected what `torc user` prints, or a list of two");
   const auto keys = texts_of(table->get("keys"));
   if (!keys) return wrong("keys: expected a list of patterns, like [\"app:*\"]");
   for (const std::string& pattern : *keys) {
@@ -96,14 +122,21 @@ std::expected<resp::UserPtr, std::string> parse_user(std::string name, const tom
     }
     user.keys.emplace_back(pattern);
   }
+  if (const auto granted = grant_rights(table->get("rights"), user); !granted)
+    return wrong("rights: " + granted.error());
   if (!table->contains("rights")) {
     note(R"(without rights it may do nothing; add rights = ["read", "write"], or fewer)");
   }
   if (!table->contains("keys") && (user.may_read || user.may_write)) {
     note(R"(without keys it may use no key; add keys = ["*"] for all, or keys = [] for none)");
   }
-  user.name = std::move(name);
-  return std::make_shared<const resp::User>(std::move(user));
+  user.name = name;
+  Users::mapped_type users;
+  for (const std::string& hash : hashes) {
+    user.password = hash;
+    users.push_back(std::make_shared<const resp::User>(user));
+  }
+  return users;
 }
 
 }  // namespace
@@ -118,7 +151,7 @@ std::expected<UsersFile, std::string> parse_users(std::string_view toml) {
   for (const auto& [name, node] : *table) {
     const auto user = parse_user(std::string(name.str()), node, file.mistakes);
     if (user) {
-      file.users.emplace((*user)->name, *user);
+      file.users.emplace(name.str(), *user);
     } else if (++wrong <= kNamedMax) {
       errors += (errors.empty() ? "" : "; ") + user.error();
     }
@@ -159,8 +192,11 @@ Accounts::Mark Accounts::mark_of(std::string_view name, std::string_view passwor
   return mark;
 }
 
-bool Accounts::Proof::fits(const Mark& other) const {
-  return CRYPTO_memcmp(mark.data(), other.data(), mark.size()) == 0;
+const std::string* Accounts::Proof::hash_of(const Mark& mark) const {
+  for (const auto& [hash, known] : marks) {
+    if (CRYPTO_memcmp(known.data(), mark.data(), mark.size()) == 0) return &hash;
+  }
+  return nullptr;
 }
 
 void Accounts::Proof::note(const std::string& host) {
@@ -178,12 +214,13 @@ resp::UserPtr Accounts::recall(std::string_view name, std::string_view password,
   const auto known = proof.hosts.find(host);
   Time& paid_at = known != proof.hosts.end() ? known->second : proof.others;
   if (paid_at > now + kMissesAtOnce * kMissCost) return nullptr;
-  if (!proof.fits(mark)) {
+  const std::string* const hash = proof.hash_of(mark);
+  if (hash == nullptr) {
     paid_at = std::max(paid_at, now) + kMissCost;
     return nullptr;
   }
   proof.note(host);
-  return users_.find(name)->second;
+  return find_user(users_, name, *hash);
 }
 
 resp::UserPtr Accounts::check(const std::string& name, const std::string& password,
@@ -192,22 +229,32 @@ resp::UserPtr Accounts::check(const std::string& name, const std::string& passwo
   // Even a password that was right before waits for its turn, or a guess would not.
   const std::lock_guard turn(checking_);
   std::unique_lock lock(mutex_);
-  const auto before = users_.find(name);
-  const resp::UserPtr user = before != users_.end() ? before->second : nullptr;
-  if (const auto proven = proven_.find(name);
-      proven == proven_.end() || !proven->second.fits(mark)) {
+  const auto proven = proven_.find(name);
+  const std::string* const known = proven != proven_.end() ? proven->second.hash_of(mark) : nullptr;
+  std::string hash;
+  if (known != nullptr) {
+    hash = *known;
+  } else {
+    std::vector<std::string> hashes;
+    if (const auto found = users_.find(name); found != users_.end()) {
+      for (const resp::UserPtr& user : found->second) hashes.push_back(user->password);
+    } else {
+      hashes.emplace_back(kNobodysPassword);
+    }
     lock.unlock();
-    const bool is_right = is_password(password, user ? user->password : kNobodysPassword);
-    if (user == nullptr || !is_right) return nullptr;
+    const auto right = std::ranges::find_if(
+        hashes, [&](const std::string& one) { return is_password(password, one); });
+    if (right == hashes.end()) return nullptr;
+    hash = *right;
     lock.lock();
   }
   // The file may have been read again meanwhile.
-  const auto found = users_.find(name);
-  if (found == users_.end() || found->second->password != user->password) return nullptr;
+  resp::UserPtr user = find_user(users_, name, hash);
+  if (user == nullptr) return nullptr;
   Proof& proof = proven_[name];
-  proof.mark = mark;
+  proof.marks[hash] = mark;
   proof.note(host);
-  return found->second;
+  return user;
 }
 
 void Accounts::reload() {
@@ -222,19 +269,18 @@ void Accounts::reload() {
   mistakes_ = std::move(file->mistakes);
   for (const std::string& mistake : mistakes_) spdlog::warn("{}", mistake);
   const std::lock_guard lock(mutex_);
-  std::erase_if(proven_, [&](const auto& proven) {
-    const auto user = users.find(proven.first);
-    return user == users.end() || user->second->password != users_.at(proven.first)->password;
-  });
+  for (auto& [name, proof] : proven_) {
+    std::erase_if(proof.marks,
+                  [&](const auto& mark) { return find_user(users, name, mark.first) == nullptr; });
+  }
+  std::erase_if(proven_, [](const auto& proven) { return proven.second.marks.empty(); });
   users_ = std::move(users);
   ++times_read_;
 }
 
 resp::UserPtr Accounts::renewed(const resp::User& user) const {
   const std::lock_guard lock(mutex_);
-  const auto found = users_.find(user.name);
-  if (found == users_.end() || found->second->password != user.password) return nullptr;
-  return found->second;
+  return find_user(users_, user.name, user.password);
 }
 
 }  // namespace torc::shell

@@ -21,7 +21,8 @@
 
 namespace torc::shell {
 
-using Users = std::map<std::string, resp::UserPtr, std::less<>>;
+// By name, one for each of its passwords.
+using Users = std::map<std::string, std::vector<resp::UserPtr>, std::less<>>;
 
 struct UsersFile {
   Users users;
@@ -31,7 +32,7 @@ struct UsersFile {
 };
 
 // NAME = { password = "$scrypt$...", rights = ["read", "write", "admin"], keys = ["app:*"] }
-// The error names the line, or each user that is wrong.
+// The password can be a list of two. The error names the line, or each user that is wrong.
 std::expected<UsersFile, std::string> parse_users(std::string_view toml);
 
 class Accounts {
@@ -54,20 +55,21 @@ class Accounts {
   const std::vector<std::string>& mistakes() const { return mistakes_; }
   // When this has changed, call renewed() for every user that is in use.
   uint64_t times_read() const { return times_read_; }
-  // The user as it is now; null if it is gone, or has another password.
+  // The user as it is now; null if it is gone, or no longer has this password.
   resp::UserPtr renewed(const resp::User& user) const;
 
  private:
   using Mark = std::array<unsigned char, 32>;
   using Time = std::chrono::steady_clock::time_point;
-  // Of the password of a user that was right.
+  // Of the passwords of a user that were right.
   struct Proof {
-    Mark mark{};
+    std::map<std::string, Mark> marks{};  // by their hashes
     // When all wrong passwords will be paid for, by host and for all other hosts.
     std::map<std::string, Time> hosts{};
     Time others{};
 
-    bool fits(const Mark& other) const;
+    // Null if the mark is none of these.
+    const std::string* hash_of(const Mark& mark) const;
     // The user has logged in from there.
     void note(const std::string& host);
   };

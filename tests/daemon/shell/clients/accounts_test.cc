@@ -62,13 +62,13 @@ TEST_CASE("accounts: a file is taken whole or refused, and the error names the m
   REQUIRE(file);
   const Users* users = &file->users;
   REQUIRE(users->size() == 2);
-  const resp::User& alice = *users->at("alice");
+  const resp::User& alice = *users->at("alice").front();
   CHECK(alice.may_read);
   CHECK_FALSE(alice.may_write);
   CHECK(alice.is_admin);
   uint64_t steps = 0;
   CHECK_FALSE(any_matches(alice.keys, "k", steps));
-  CHECK(any_matches(users->at("b*b")->keys, "app:1", steps));
+  CHECK(any_matches(users->at("b*b").front()->keys, "app:1", steps));
 
   CHECK(error_of("").contains("no users"));
   CHECK(error_of("a = {\n").contains("line 1"));
@@ -93,7 +93,7 @@ TEST_CASE("accounts: a user who gets less than was meant is named, and gets no m
     const auto file = parse_users(line("a", kCheapHash, rest));
     REQUIRE(file);
     uint64_t steps = 0;
-    CHECK_FALSE(any_matches(file->users.at("a")->keys, "app:1", steps));
+    CHECK_FALSE(any_matches(file->users.at("a").front()->keys, "app:1", steps));
     return file->mistakes.empty() ? "" : file->mistakes.front();
   };
   CHECK(mistake_in("rights = ['READ']").contains("user 'a': without keys"));
@@ -144,6 +144,43 @@ TEST_CASE("accounts: a password is known at once after it was right, until it ch
   CHECK(reloads());
   CHECK(accounts.renewed(*bob) == nullptr);  // an old password is as good as none
   CHECK(accounts.recall("bob", "pleaseletmein", "h") == nullptr);
+}
+
+TEST_CASE("accounts: write with all keys includes flush, unless that is denied") {
+  const auto may_flush = [](const std::string& rest) {
+    return parse_users(line("a", kCheapHash, rest)).value().users.at("a").front()->may_flush;
+  };
+  CHECK(may_flush("rights = ['write'], keys = ['*']"));
+  CHECK(may_flush("rights = ['flush']"));
+  CHECK_FALSE(may_flush("rights = ['-flush', 'write'], keys = ['*']"));
+  CHECK_FALSE(may_flush("rights = ['write'], keys = ['app:*']"));
+  CHECK_FALSE(may_flush("rights = ['read', 'admin'], keys = ['*']"));
+  CHECK(error_of(line("a", kCheapHash, "rights = ['flush', '-flush']")).contains("contradict"));
+}
+
+TEST_CASE("accounts: of two passwords each is right, until it is removed") {
+  const auto with = [](const std::string& hashes) { return "a = { password = [" + hashes + "] }"; };
+  const std::string first = "'" + std::string(kCheapHash) + "'";
+  const std::string second = "'" + hash_password("new", "salt") + "'";
+  CHECK(error_of(with("")).contains("password: expected"));
+  CHECK(error_of(with(first + ", 'plain'")).contains("password: expected"));
+  CHECK(error_of(with(first + "," + second + "," + first)).contains("a list of two"));
+
+  File file(with(first + "," + second));
+  const std::shared_ptr<Accounts> accounts = *Accounts::open(file.path);
+  const resp::UserPtr by_first = accounts->check("a", "pleaseletmein", "h");
+  const resp::UserPtr by_second = accounts->check("a", "new", "h");
+  REQUIRE((by_first && by_second));
+  CHECK(accounts->recall("a", "pleaseletmein", "h") == by_first);
+  CHECK(accounts->recall("a", "new", "h") == by_second);
+
+  file.write(with(second));
+  for (int look = 0; look < 2; ++look) accounts->reload();
+  CHECK(accounts->renewed(*by_first) == nullptr);
+  CHECK(accounts->recall("a", "pleaseletmein", "h") == nullptr);
+  CHECK(accounts->check("a", "pleaseletmein", "h") == nullptr);
+  CHECK(accounts->renewed(*by_second));
+  CHECK(accounts->recall("a", "new", "h"));
 }
 
 TEST_CASE("accounts: a right guess among many is not told at once, but a known host is") {
