@@ -86,6 +86,7 @@ class Checker {
       fail(*find("cache-mib"), "expected at most half of --memory");
     }
     read_number("client-threads", 0, 64, config.client_threads);
+    read_slow_log(config.slow_log);
     if (const Setting* s = find("log-level")) {
       constexpr std::array kLevels = {"debug", "info", "warning", "error"};
       config.log_level = usual_spelling(s->text);
@@ -239,6 +240,23 @@ class Checker {
     const auto seconds = std::chrono::ceil<std::chrono::seconds>(*time).count();
     if (seconds > max) return fail(*s, "expected at most " + std::to_string(max) + " seconds");
     out = static_cast<uint32_t>(seconds);
+  }
+
+  // A bare number is in microseconds, as in Redis.
+  void read_slow_log(resp::SlowLogSettings& out) {
+    read_number("slowlog-max-len", 0, resp::SlowLogSettings::kLengthLimit, out.max_len);
+    const Setting* s = find("slowlog-log-slower-than");
+    if (s == nullptr) return;
+    const std::string_view text = input::trimmed(s->text);
+    if (const auto us = input::to_number<int64_t>(text)) {
+      out.slower_than_us = *us;
+      return;
+    }
+    const bool has_unit = text.find_first_not_of("0123456789.") != text.npos;
+    const auto time = input::parse_duration(text, std::chrono::milliseconds(1));
+    if (!has_unit || !time || *time > std::chrono::days(1))
+      return fail(*s, "expected a duration like 50ms of at most a day, whole microseconds, or -1");
+    out.slower_than_us = std::chrono::microseconds(*time).count();
   }
 
   void read_addresses(Config& config) {

@@ -13,6 +13,7 @@
 
 #include "daemon/main/expansion.h"
 #include "daemon/main/settings.h"
+#include "daemon/resp/slow_log.h"
 #include "membership/address.h"
 #include "membership/tags.h"
 
@@ -63,6 +64,7 @@ struct Config {
   uint32_t memory_mib = 0;      // for everything; 0: each part has a limit of its own
   uint32_t cache_mib = 0;       // 0: as the memory allows
   uint32_t client_threads = 0;  // 0: the main thread serves them
+  resp::SlowLogSettings slow_log;
   std::string log_level = "info";
   bool logs_json = false;
 

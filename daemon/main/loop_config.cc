@@ -55,6 +55,7 @@ shell::EventLoopConfig loop_config(const Config& config) {
   loop.peers.clients = config.advertise_client;
   loop.durability_sync = config.durability_sync;
   loop.clients.threads = config.client_threads;
+  loop.clients.slow_log = config.slow_log;
   return loop;
 }
 

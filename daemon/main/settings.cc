@@ -93,6 +93,10 @@ constexpr std::array kOptions = {
     Option{"tls-key", Kind::kPath, "FILE", "the private key of that certificate"},
     Option{"tls-ca", Kind::kPath, "FILE",
            "the authorities that must have signed clients' certificates"},
+    Option{"slowlog-log-slower-than", Kind::kNumber, "DURATION",
+           "commands that take so long are kept for SLOWLOG: like 50ms, or in microseconds; 0 "
+           "keeps all, -1 none [10ms]"},
+    Option{"slowlog-max-len", Kind::kNumber, "NUMBER", "how many of them, 0..10000 [128]"},
     Option{"log-level", Kind::kText, "CHOICE", "debug, info, warning or error [info]"},
     Option{"log-format", Kind::kText, "CHOICE", "text, or json for one object on each line [text]"},
     Option{"insecure", Kind::kSwitch, "",

@@ -1,6 +1,6 @@
-// Action: what a command asks its Session to do: send an answer, make one request, make one
-// request per key, run a transaction, or log in. Handlers only fill it in; the Session executes it
-// when there is room. A plain value, reused for every command.
+// Action: what a command asks its Session to do: send an answer, make one request, work
+// through several keys, run a transaction, or log in. Handlers only fill it in; the Session
+// executes it when there is room. A plain value, reused for every command.
 #pragma once
 
 #include <cstddef>
@@ -10,6 +10,7 @@
 
 #include "daemon/node/base/request.h"
 #include "daemon/resp/command_counts.h"
+#include "daemon/resp/multi_key_command.h"
 #include "daemon/resp/pipeline.h"
 #include "daemon/resp/rendering.h"
 #include "daemon/resp/transaction.h"
@@ -21,7 +22,7 @@ struct Action {
     kAnswer,
     kAnswerAndClose,
     kRequest,
-    kEachKey,
+    kMultiKey,
     kTransaction,
     kLogIn,
   };
@@ -33,20 +34,14 @@ struct Action {
   bool is_refused = false;
   // No further command is read until it is answered.
   bool is_barrier = false;
-  StepFacts step;  // of a command on values
+  bool is_audited = false;  // as in audit.h, though it makes no request
+  StepFacts step;           // of a command on values
 
-  Rendering rendering = Rendering::kText;  // the others: of the reply, or of each part
+  Rendering rendering = Rendering::kText;  // kRequest
   node::Request request;                   // kRequest
   ReadCall call;                           // of Rendering::kCall
   Pipeline::Exec exec;                     // kTransaction
-
-  // kEachKey: which arguments are the keys of the next parts. Of a million keys some are named at a
-  // time, or all clients would wait.
-  Rendering end = Rendering::kText;
-  bool is_whole_first = false;  // `request` has all keys; the parts follow if that is too large
-  std::vector<size_t> keys;
-  size_t next_key = 0;  // the first argument behind them
-  enum class Part : uint8_t { kGet, kSet, kDelete, kWatch } part = Part::kGet;
+  MultiKeyCommand multi_key;               // kMultiKey
 
   // kLogIn: the credentials, and what holds from then on.
   struct Login {

@@ -3,9 +3,8 @@
 #include <variant>
 
 namespace torc::resp {
-namespace {
 
-bool is_operators_change(const node::Request& request) {
+bool is_audited(const node::Request& request) {
   if (const auto* migration = std::get_if<node::MigrationRequest>(&request))
     return !migration->is_question();
   if (const auto* autopilot = std::get_if<node::AutopilotRequest>(&request))
@@ -24,11 +23,8 @@ bool is_operators_change(const node::Request& request) {
                          node::RepairRequest>(request);
 }
 
-}  // namespace
-
-std::optional<std::string> audited_words(const Arguments& arguments, const node::Request& request) {
+std::string audited_words(const Arguments& arguments) {
   constexpr size_t kLineBytesMax = 1024;
-  if (!is_operators_change(request)) return std::nullopt;
   std::string words(arguments[0]);
   for (size_t i = 1; i < arguments.size(); ++i) words.append(" ").append(arguments[i]);
   return escaped(words, kLineBytesMax);

@@ -2,7 +2,6 @@
 // or all data. Pure; used by Session.
 #pragma once
 
-#include <optional>
 #include <string>
 
 #include "daemon/node/base/request.h"
@@ -10,7 +9,8 @@
 
 namespace torc::resp {
 
-// The words of the command as one printable line, if its request is such a change.
-std::optional<std::string> audited_words(const Arguments& arguments, const node::Request& request);
+bool is_audited(const node::Request& request);
+// The words of the command as one printable line.
+std::string audited_words(const Arguments& arguments);
 
 }  // namespace torc::resp

@@ -22,7 +22,7 @@ constexpr auto kOwnCommands = std::to_array<Command>({
     {{"CLIENT", -2, "noscript loading stale", {}, "connection", "Names this connection, lists or closes those of this daemon"}, handlers::client},
     {{"CLUSTER", -2, "stale", {}, "", "At the port of --redis-cluster: describes a Redis Cluster of one node"}, handlers::cluster},
     {{"COMMAND", -1, "loading stale", {}, "connection", "Describes the commands"}, handlers::command},
-    {{"CONFIG", -2, "admin noscript loading stale", {}, "", "Shows settings (GET only)"}, handlers::config},
+    {{"CONFIG", -2, "admin noscript loading stale", {}, "", "Shows settings, or sets those of SLOWLOG"}, handlers::config},
     {{"DBSIZE", 1, "readonly fast", {}, "keyspace", "Counts the keys of the whole cluster"}, handlers::dbsize},
     {{"DISCARD", 1, "noscript loading stale fast", {}, "transaction", "Forgets what was queued since MULTI"}, handlers::discard},
     {{"EVAL", -3, "noscript stale", {.count_at = 2}, "scripting", "Runs a Lua script on its keys, in one step"}, handlers::eval},
@@ -46,6 +46,7 @@ constexpr auto kOwnCommands = std::to_array<Command>({
     {{"SCAN", -2, "readonly", {}, "keyspace", "Keys of the whole cluster, some at a time"}, handlers::scan},
     {{"SCRIPT", -2, "noscript", {}, "scripting", "Loads, finds or removes the scripts of the cluster"}, handlers::script},
     {{"SELECT", 2, "loading stale fast", {}, "connection", "Accepts database 0"}, handlers::select},
+    {{"SLOWLOG", -2, "admin loading stale", {}, "", "The slow commands of this daemon"}, handlers::slowlog},
     {{"SSUBSCRIBE", -2, "pubsub noscript loading stale", {}, "pubsub", "Receives what SPUBLISH sends"}, handlers::subscribe},
     {{"SUBSCRIBE", -2, "pubsub noscript loading stale", {}, "pubsub", "Receives the messages of channels"}, handlers::subscribe},
     {{"SUNSUBSCRIBE", -1, "pubsub noscript loading stale", {}, "pubsub", "Ends SSUBSCRIBE"}, handlers::subscribe},
@@ -76,7 +77,7 @@ constexpr auto kOwnCommands = std::to_array<Command>({
 });
 // clang-format on
 
-// A command on values takes the general way, unless it becomes one request for each key, needs no
+// A command on values takes the general way, unless it can go in several steps, needs no
 // key, or is GET, whose value goes to the client without a copy.
 Handler handler_of(const node::ValueCommand& value) {
   if (value.name == "GET") return handlers::get;
@@ -194,7 +195,7 @@ const Command* find_command(std::string_view name) {
 void interpret(const Arguments& arguments, Connection& connection, Action& action) {
   action.kind = Action::Kind::kAnswer;
   action.answer.clear();
-  action.is_refused = action.is_barrier = action.is_whole_first = false;
+  action.is_refused = action.is_barrier = action.is_audited = false;
   action.step = {};
   const Command* command = find_command(arguments[0]);
   action.command =

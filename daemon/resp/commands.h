@@ -32,15 +32,6 @@ const Command* find_command(std::string_view name);
 // REQUIRES: arguments are not empty
 void interpret(const Arguments& arguments, Connection& connection, Action& action);
 
-// A command whose action is kEachKey: names the keys of its next parts in action.keys. False: there
-// are no more.
-bool name_next_keys(const Arguments& arguments, Action& action);
-// Whether the request for all its keys has failed for its size.
-bool needs_parts(const Action& action, const node::Reply& reply);
-// The request for key number `part` of action.keys.
-node::Request part_request(const Action& action, const Arguments& arguments, size_t part,
-                           const Connection& connection);
-
 // Fills in the action of a command in an open transaction, and leaves the connection as it is.
 void prepare_queued(const Command& command, const Arguments& arguments, Connection& connection,
                     Action& action);

@@ -44,6 +44,10 @@ std::vector<size_t> channel_places(const Command& command, const Arguments& argu
 
 bool is_permitted(const User& user, const Command& command, const Arguments& arguments,
                   Action& action) {
+  if (command.handler == handlers::flush ||
+      (command.handler == handlers::script && equals_word(arguments[1], "FLUSH"))) {
+    return user.may_flush || refuse(user, command, "flush", action);
+  }
   if ((command.reads() || (command.group == "pubsub" && !command.publishes())) && !user.may_read) {
     return refuse(user, command, "read", action);
   }
@@ -68,12 +72,9 @@ bool is_permitted(const User& user, const Command& command, const Arguments& arg
     answer_error("NOPERM 'script list' is for users who may read all keys", action);
     return false;
   }
-  const bool flushes_scripts =
-      command.handler == handlers::script && equals_word(arguments[1], "FLUSH");
-  if ((command.handler == handlers::flush || flushes_scripts) &&
-      !(user.may_write && user.may_use_all())) {
-    answer_error("NOPERM '" + lower_case(command.name) + (flushes_scripts ? " flush" : "") +
-                     "' is for users who may write all keys",
+  if (command.handler == handlers::slowlog && equals_word(arguments[1], "GET") &&
+      !(user.may_read && user.may_use_all())) {
+    answer_error("NOPERM 'slowlog get' shows values, and is for users who may read all keys",
                  action);
     return false;
   }

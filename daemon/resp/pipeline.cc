@@ -8,6 +8,8 @@
 
 #include "daemon/node/base/node_config.h"
 #include "daemon/node/values/steps.h"
+#include "daemon/resp/call_step.h"
+#include "daemon/resp/command_timer.h"
 
 namespace torc::resp {
 namespace {
@@ -26,8 +28,13 @@ node::Reply refused_at_stop() {
 }  // namespace
 
 Pipeline::Pipeline(uint32_t session_id, const SessionLimits& limits, SessionEnv& env,
-                   Budget& budget, CommandCounts* counts)
-    : session_id_(session_id), limits_(limits), env_(env), budget_(budget), counts_(counts) {}
+                   Budget& budget, CommandCounts* counts, CommandTimer& timer)
+    : session_id_(session_id),
+      limits_(limits),
+      env_(env),
+      budget_(budget),
+      counts_(counts),
+      timer_(timer) {}
 
 size_t Pipeline::pause_bytes() const {
   return budget_.is_tight() ? std::min(node::kSmallBytesMax, limits_.pause_bytes)
@@ -134,6 +141,7 @@ void Pipeline::enqueue(Entry& added, node::Request&& request, size_t bytes) {
 void Pipeline::start() {
   if (running_ > 0 || empty() || entry(head_).state != State::kReady) return;
   if (is_broken()) return give_up();
+  if (std::exchange(waits_for_client_, !may_start(head_))) timer_.restart();
   batch_.clear();
   for (uint32_t sequence = head_, until = end_of_batch(); sequence != until; ++sequence) {
     Entry& next = entry(sequence);
@@ -190,7 +198,7 @@ void Pipeline::gather_sharers(uint32_t sequence, uint32_t until) {
   Entry& first = entry(sequence);
   while (++sequence != until && !budget_.is_crowded()) {
     Entry& next = entry(sequence);
-    // So no WATCH is among them, whose session looks for its own reply.
+    // So no WATCH is among them, whose session looks for its own replies, and whose keys differ.
     if (next.state != State::kReady || next.rendering != first.rendering ||
         !may_share(std::get<node::Request>(first.content), std::get<node::Request>(next.content))) {
       return;
@@ -307,14 +315,8 @@ void Pipeline::leave_call_to_node(uint32_t sequence) {
   // TYPE has no work, and a step would need a majority at any level.
   if (get.wanted != node::ValueKind::kPlain || get.level != node::Level()) return;
   node::AtomicRequest atomic{std::move(get.key), {}, get.level};
-  pb::AtomicStep& step = *atomic.command.add_steps();
-  step.set_kind(pb::AtomicStep::CALL);
-  step.set_is_read_only(true);
-  step.set_wants_value(true);
-  step.set_is_resp3(call->caller.protocol == Protocol::kResp3);
-  step.set_seed(call->caller.random);
   waiting_bytes_ -= call->words.size();
-  step.set_value(std::move(call->words));
+  add_call_step(atomic.command, call->caller, std::move(call->words), true);
   calls_.erase(call);
   request = std::move(atomic);
   large.rendering = Rendering::kReply;

@@ -25,11 +25,13 @@
 
 namespace torc::resp {
 
+class CommandTimer;
+
 class Pipeline {
  public:
   // `budget` and `counts` as in Session.
   Pipeline(uint32_t session_id, const SessionLimits& limits, SessionEnv& env, Budget& budget,
-           CommandCounts* counts = nullptr);
+           CommandCounts* counts, CommandTimer& timer);
   ~Pipeline() { budget_.running -= running_; }
 
   // Whether there is room for one more command, or one more key of the current command. REQUIRED
@@ -86,7 +88,7 @@ class Pipeline {
   // As in Session.
   void on_output_taken(bool is_sending);
   void on_reply(node::RequestId id, node::Reply&& reply);
-  // In place of on_reply(): the request has come to nothing, and its command goes on in parts.
+  // In place of on_reply(): the request has come to nothing, and its keys come again.
   void skip(node::RequestId id);
   void leave_to(Leftovers& leftovers);
   node::RequestId newest() const { return id_of(end() - 1); }
@@ -174,6 +176,7 @@ class Pipeline {
   void write(Entry& front);
   void write_part(const Entry& front, node::Reply& reply);
   void write_question(const Entry& front, node::Reply& reply);
+  // Once for each command, in their order.
   void count(CommandNumber command, bool failed);
   void count_key(CommandNumber command, const node::Reply& reply);
   void check_output();
@@ -184,6 +187,7 @@ class Pipeline {
   SessionEnv& env_;
   Budget& budget_;
   CommandCounts* const counts_;
+  CommandTimer& timer_;
   CommandNumber command_ = 0;
   uint32_t arguments_ = 0;
 
@@ -198,6 +202,7 @@ class Pipeline {
   uint32_t batch_max_ = UINT16_MAX;
   uint32_t batch_done_ = 0;
   bool has_put_back_ = false;
+  bool waits_for_client_ = false;  // the oldest entry begins when output has been taken
 
   // Of the entries with kTransaction, in order. Their texts count in waiting_bytes_.
   std::deque<std::vector<QueuedAnswer>> transactions_;

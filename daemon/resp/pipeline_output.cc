@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "daemon/node/base/node_config.h"
+#include "daemon/resp/command_timer.h"
 #include "daemon/resp/pipeline.h"
 
 namespace torc::resp {
@@ -118,13 +119,14 @@ void Pipeline::write_question(const Entry& front, node::Reply& reply) {
 void Pipeline::write_part(const Entry& front, node::Reply& reply) {
   const size_t more = front.rendering == Rendering::kPartValue ? bytes_of(reply) : 0;
   const size_t gathered = gather_.bytes() + more;
-  if (more > 0 && gathered > pause_bytes())
+  if (more > 0 && gathered > pause_bytes() && !is_failure(reply))
     gather_.stream(front.arguments, output_, front.protocol);
   gather_.take(front.rendering, reply, output_, front.protocol);
   if (is_broken()) count(front.command, true);
 }
 
 void Pipeline::count(CommandNumber command, bool failed) {
+  timer_.on_answer();
   if (counts_ == nullptr) return;
   CommandCount& counted = (*counts_)[command];
   ++counted.requests;

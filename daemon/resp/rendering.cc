@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "daemon/resp/step_answer.h"
+
 namespace torc::resp {
 namespace {
 
@@ -182,16 +184,24 @@ void render_transaction(const std::vector<QueuedAnswer>& answers, node::Reply& r
   }
 }
 
+bool is_failure(const node::Reply& reply) {
+  const auto* const step = std::get_if<node::AtomicReply>(&reply);
+  return step != nullptr ? !step->outcome.steps(0).error().empty()
+                         : std::holds_alternative<node::ErrorReply>(reply);
+}
+
 void Gather::take(Rendering part, node::Reply& reply, std::string& out, Protocol protocol) {
   if (failed()) return;
-  if (const auto* error = std::get_if<node::ErrorReply>(&reply)) {
-    error_ = *error;
+  if (is_failure(reply)) {
+    render(Rendering::kReply, reply, ReplyWriter(error_, protocol));
     std::string().swap(values_);
     return;
   }
-  ++parts_;
+  if (const auto* const step = std::get_if<node::AtomicReply>(&reply))
+    return take_step(part, step->outcome.steps(0).value(), out);
   switch (part) {
     case Rendering::kPartValue: {
+      ++values_taken_;
       ReplyWriter writer(is_streaming() ? out : values_, protocol);
       auto& read = std::get<node::GetReply>(reply);
       return is_collection(read) ? writer.null() : render_value(read, writer);
@@ -202,6 +212,16 @@ void Gather::take(Rendering part, node::Reply& reply, std::string& out, Protocol
       return;
     default:
       assert(part == Rendering::kPartOk);
+  }
+}
+
+void Gather::take_step(Rendering part, std::string_view answer, std::string& out) {
+  const AnswerHeader header = split_header(answer);
+  if (part == Rendering::kPartValue) {
+    values_taken_ += header.number;
+    (is_streaming() ? out : values_).append(header.rest);
+  } else {
+    count_ += static_cast<int64_t>(header.number);
   }
 }
 
@@ -216,9 +236,9 @@ void Gather::stream(size_t keys, std::string& out, Protocol protocol) {
 void Gather::finish(Rendering end, std::string& out, Protocol protocol) {
   ReplyWriter writer(out, protocol);
   if (failed()) {
-    writer.error(*error_);
+    writer.raw(error_);
   } else if (end == Rendering::kEndValues) {
-    stream(parts_, out, protocol);
+    stream(values_taken_, out, protocol);
   } else if (end == Rendering::kEndCount) {
     writer.integer(count_);
   } else {

@@ -4,8 +4,8 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "daemon/node/base/request.h"
@@ -34,7 +34,7 @@ enum class Rendering : uint8_t {
   kCall,            // a command that only reads: see render_call()
   kTransaction,     // EXEC: see render_transaction()
   kQuestion,        // TIME or the like in a transaction: the reply becomes a part of EXEC's
-  // One key of several: Gather takes the reply.
+  // One key of several, or a step of them: Gather takes the reply.
   kPartValue,
   kPartFound,
   kPartExisted,
@@ -76,6 +76,9 @@ void render_call(ReadCall call, node::Reply& reply, ReplyWriter writer);
 void render_transaction(const std::vector<QueuedAnswer>& answers, node::Reply& reply,
                         ReplyWriter writer);
 
+// Of a part: it is an error, or its step has one.
+bool is_failure(const node::Reply& reply);
+
 class Gather {
  public:
   // May take the value out of `reply`.
@@ -87,16 +90,18 @@ class Gather {
   // while it streams.
   void finish(Rendering end, std::string& out, Protocol protocol);
 
-  bool failed() const { return error_.has_value(); }
+  bool failed() const { return !error_.empty(); }
   bool is_streaming() const { return keys_ != 0; }
   size_t bytes() const { return values_.size(); }
 
  private:
+  void take_step(Rendering part, std::string_view answer, std::string& out);
+
   std::string values_;  // as they will be sent
-  size_t parts_ = 0;    // before the first error
-  size_t keys_ = 0;     // while it streams
+  std::string error_;   // likewise
+  size_t values_taken_ = 0;
+  size_t keys_ = 0;  // while it streams
   int64_t count_ = 0;
-  std::optional<node::ErrorReply> error_;
 };
 
 }  // namespace torc::resp

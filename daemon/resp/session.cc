@@ -1,12 +1,13 @@
 #include "daemon/resp/session.h"
 
 #include <algorithm>
-#include <charconv>
+#include <map>
 #include <utility>
 
 #include "daemon/node/base/node_config.h"
 #include "daemon/resp/action.h"
 #include "daemon/resp/audit.h"
+#include "daemon/resp/command_timer.h"
 #include "daemon/resp/commands.h"
 #include "daemon/resp/connection.h"
 #include "daemon/resp/parser.h"
@@ -28,24 +29,19 @@ void release_if_large(std::string& buffer) {
   if (buffer.capacity() > kBufferBytesKept) std::string().swap(buffer);
 }
 
-bool may_change_user(const Arguments& arguments) {
-  const Command* const command = arguments.size() > 0 ? find_command(arguments[0]) : nullptr;
+// Whether the command begins only when all before it are answered. These are then all of one user,
+// whose rights set_user() checks; and SLOWLOG shows them.
+bool waits_for_earlier(const Arguments& arguments, const Connection& connection) {
+  if (arguments.size() == 0) return false;
+  if (equals_word(arguments[0], "SLOWLOG")) return true;
+  const Command* const command = connection.user ? find_command(arguments[0]) : nullptr;
   return command != nullptr && command->needs_no_user();
 }
 
-// By the answer of EXISTS, or of MGET.
-size_t found_keys(std::string_view answer) {
-  size_t found = 0;
-  while (!answer.empty()) {
-    size_t number = 0;
-    const auto parsed = std::from_chars(answer.data() + 1, answer.data() + answer.size(), number);
-    if (answer.front() == ':') return number;
-    const bool is_value = answer.front() == '$' && parsed.ec == std::errc();  // a null has no size
-    found += is_value ? 1 : 0;
-    answer.remove_prefix(
-        std::min(answer.find('\n') + 1 + (is_value ? number + 2 : 0), answer.size()));
-  }
-  return found;
+// A login has a password, and what is refused or queued may have one, like ACL SETUSER.
+bool may_be_in_slow_log(const Action& action, const Connection& connection) {
+  return !is_error(action) && !connection.transaction.is_open &&
+         !commands()[action.command - 1].needs_no_user();
 }
 
 // An assignment would leave its strings their memory.
@@ -65,7 +61,7 @@ class Session::Impl {
         counts_(counts),
         limits_(limits),
         parser_(limits),
-        pipeline_(info.id, limits, env, budget, counts) {
+        pipeline_(info.id, limits, env, budget, counts, timer_) {
     connection_.info = std::move(info);
     connection_.usage = [this] { return usage(); };
     choose_limits();
@@ -114,20 +110,21 @@ class Session::Impl {
       return on_message(*message);
     if (const auto* const subscribed = std::get_if<node::SubscribeReply>(&reply))
       connection_.subscriptions = subscribed->subscriptions;
-    if (whole_ == id && node::is_final(reply)) {
-      whole_.reset();
-      if (needs_parts(action_, reply)) return pipeline_.skip(id);
-      has_whole_ = true;
-      count_whole_read(reply);
+    if (step_ == id && node::is_final(reply)) {
+      step_.reset();
+      if (action_.multi_key.retries_after(reply)) return pipeline_.skip(id);
+      if (counts_ != nullptr) action_.multi_key.count_reads(reply, (*counts_)[action_.command]);
     }
-    if (watching_ && watching_->id == id && node::is_final(reply)) {
-      connection_.transaction.on_watched(watching_->key, reply);
-      // Its remaining keys are not read.
-      if (in_parts_ && std::holds_alternative<node::ErrorReply>(reply))
-        connection_.transaction.on_watch_refused(watching_->key, action_.keys.size());
-      watching_.reset();
-    }
+    if (!watched_.empty() && node::is_final(reply)) on_watched(id, reply);
     pipeline_.on_reply(id, std::move(reply));
+  }
+
+  void on_watched(node::RequestId id, const node::Reply& reply) {
+    const auto key = watched_.extract(id);
+    if (key.empty()) return;  // of an earlier command
+    if (const auto* const read = std::get_if<node::GetReply>(&reply))
+      return connection_.transaction.on_watched(key.mapped(), *read);
+    connection_.transaction.on_watch_refused(key.mapped(), action_.multi_key.keys());
   }
 
   // The rights are those of now: they can change while it listens.
@@ -163,9 +160,9 @@ class Session::Impl {
     if (std::exchange(has_given_up_, true) || pipeline_.overflowed()) return;
     if (logging_in_) on_login(std::unexpected("UNAVAILABLE this daemon is stopping"));
     stopping_ = true;
-    if (std::exchange(in_parts_, false) && !whole_ && !has_whole_) {
-      pipeline_.add_abandoned_part(action_.rendering, connection_.protocol);
-      pipeline_.add_end(action_.end, connection_.protocol);
+    if (std::exchange(in_parts_, false) && !action_.multi_key.is_one_step()) {
+      pipeline_.add_abandoned_part(action_.multi_key.part_rendering(), connection_.protocol);
+      pipeline_.add_end(action_.multi_key.end_rendering(), connection_.protocol);
     }
     pipeline_.give_up();
   }
@@ -187,8 +184,9 @@ class Session::Impl {
   CommandNumber command_of(node::RequestId id) const { return pipeline_.command_of(id); }
 
   bool wants_bytes() const {
-    if (stopped() || logging_in_ || watching_ || whole_ || permit_.is_waiting()) return false;
-    if (changes_user_ && !pipeline_.empty()) return false;
+    if (stopped() || logging_in_ || step_ || permit_.is_waiting()) return false;
+    if (!in_parts_ && !watched_.empty()) return false;
+    if (waits_for_earlier_ && !pipeline_.empty()) return false;
     if (connection_.is_stranger() && pipeline_.answer_bytes() >= kStrangerLimits.pause_bytes) {
       return false;
     }
@@ -212,6 +210,7 @@ class Session::Impl {
   bool overflowed() const { return pipeline_.overflowed(); }
   void trim() {
     pipeline_.trim();
+    timer_.trim();
     // A buffer that grows is at least half full.
     if (input_bytes() < input_.capacity() / 4) {
       input_.erase(0, std::exchange(consumed_, 0));
@@ -227,7 +226,7 @@ class Session::Impl {
   size_t input_capacity() const { return input_.capacity() + parser_.held_bytes(); }
   size_t held_bytes() {
     return input_capacity() + waiting_bytes() + pipeline_.entry_bytes() + output().capacity() +
-           messages().own_bytes();
+           messages().own_bytes() + timer_.held_bytes();
   }
   size_t waiting_bytes() const {
     return pipeline_.waiting_bytes() + connection_.transaction.held_bytes();
@@ -239,7 +238,7 @@ class Session::Impl {
   Leftovers take_leftovers() {
     Leftovers leftovers;
     pipeline_.leave_to(leftovers);
-    if (whole_) leftovers.permits.push_back(std::move(permit_));
+    if (step_) leftovers.permits.push_back(std::move(permit_));
     return leftovers;
   }
 
@@ -302,10 +301,9 @@ class Session::Impl {
           stop_with_error();
           break;
         }
-        // All commands under way are those of the present user, whose rights set_user() checks.
-        changes_user_ =
-            connection_.user && !pipeline_.empty() && may_change_user(parser_.arguments(rest));
-        if (changes_user_ || !has_permit_for(parser_.consumed())) {
+        waits_for_earlier_ =
+            !pipeline_.empty() && waits_for_earlier(parser_.arguments(rest), connection_);
+        if (waits_for_earlier_ || !has_permit_for(parser_.consumed())) {
           parser_.reset();
           return used;
         }
@@ -331,6 +329,10 @@ class Session::Impl {
     interpret(arguments, connection_, action_);
     if (connection_.info.needs_user) choose_limits();  // RESET ends a login
     pipeline_.begin(action_.command, arguments.size() - 1);
+    timer_.on_command(arguments, may_be_in_slow_log(action_, connection_));
+    if (action_.is_audited ||
+        (action_.kind == Action::Kind::kRequest && is_audited(action_.request)))
+      env_.on_audited(audited_words(arguments));
     switch (action_.kind) {
       case Action::Kind::kAnswerAndClose:
         stopping_ = true;
@@ -343,19 +345,13 @@ class Session::Impl {
         action_.answer.clear();
         return release_if_large(action_.answer);
       case Action::Kind::kRequest:
-        if (const auto words = audited_words(arguments, action_.request)) env_.on_audited(*words);
         if (action_.rendering == Rendering::kCall)
           return pipeline_.add_call(std::move(action_.call), connection_.protocol,
                                     std::move(action_.request), bytes);
         return pipeline_.add(action_.rendering, connection_.protocol, std::move(action_.request),
                              bytes);
-      case Action::Kind::kEachKey:
+      case Action::Kind::kMultiKey:
         in_parts_ = true;
-        next_part_ = 0;
-        if (!action_.is_whole_first) return;
-        pipeline_.add(Rendering::kReply, connection_.protocol, std::move(action_.request), bytes);
-        whole_ = pipeline_.newest();
-        whole_keys_ = arguments.size() - 1;
         return;
       case Action::Kind::kTransaction:
         return pipeline_.add_transaction(std::move(action_.exec), connection_.protocol, bytes);
@@ -369,39 +365,23 @@ class Session::Impl {
 
   // Continues a command with several keys; returns whether it is complete.
   bool add_parts(const Arguments& arguments) {
-    if (whole_) return false;
-    if (std::exchange(has_whole_, false)) {
-      in_parts_ = false;
-      return true;
-    }
-    while (!pipeline_.unfinished_command_failed()) {
-      if (next_part_ == action_.keys.size()) {
-        if (!name_next_keys(arguments, action_)) break;
-        next_part_ = 0;
-      }
+    MultiKeyCommand& command = action_.multi_key;
+    while (!step_ && command.has_next() && !pipeline_.unfinished_command_failed()) {
       if (!wants_bytes()) return false;
-      const size_t key = action_.keys[next_part_];
-      const size_t value_bytes = action_.part == Action::Part::kSet ? arguments[key + 1].size() : 0;
-      pipeline_.add(action_.rendering, connection_.protocol,
-                    part_request(action_, arguments, next_part_, connection_),
-                    arguments[key].size() + value_bytes);
-      if (action_.part == Action::Part::kWatch)
-        watching_ = {pipeline_.newest(), std::string(arguments[key])};
-      ++next_part_;
+      auto [request, rendering, bytes] = command.next(arguments, connection_);
+      const bool is_step = std::holds_alternative<node::TransactionRequest>(request);
+      std::optional<std::string> watched;
+      if (command.verb() == MultiKeyCommand::Verb::kWatch)
+        watched = std::get<node::GetRequest>(request).key;
+      pipeline_.add(rendering, connection_.protocol, std::move(request),
+                    is_step && permit_.bytes() != 0 ? 0 : bytes);
+      if (is_step) step_ = pipeline_.newest();
+      if (watched) watched_.emplace(pipeline_.newest(), *std::move(watched));
     }
-    pipeline_.add_end(action_.end, connection_.protocol);
+    if (step_) return false;
+    if (!command.is_one_step()) pipeline_.add_end(command.end_rendering(), connection_.protocol);
     in_parts_ = false;
     return true;
-  }
-
-  void count_whole_read(const node::Reply& reply) {
-    const auto* const done = std::get_if<node::AtomicReply>(&reply);
-    if (counts_ == nullptr || done == nullptr || action_.part != Action::Part::kGet) return;
-    const pb::StepOutcome& step = done->outcome.steps(0);
-    if (!step.error().empty()) return;
-    const size_t hits = found_keys(step.value());
-    (*counts_)[action_.command].hits += hits;
-    (*counts_)[action_.command].misses += whole_keys_ - hits;
   }
 
   void stop_with_error() {
@@ -418,25 +398,19 @@ class Session::Impl {
   CommandCounts* const counts_;
   const SessionLimits limits_;
   Parser parser_;
-  Pipeline pipeline_;
   Connection connection_;
+  CommandTimer timer_{connection_};
+  Pipeline pipeline_;
   Action action_;
   node::Permit permit_;    // for a large command while it arrives, and for a large transaction
   bool in_parts_ = false;  // action_ has keys left, and its bytes are kept
-  size_t next_part_ = 0;
-  std::optional<node::RequestId> whole_;  // all keys of action_ are being tried at one moment
-  size_t whole_keys_ = 0;
-  bool has_whole_ = false;   // and that was its answer
-  bool logging_in_ = false;  // action_ is a login, whose result is to come
-  // The key of a WATCH that is being read; nothing else is meanwhile.
-  struct Watching {
-    node::RequestId id;
-    std::string key;
-  };
-  std::optional<Watching> watching_;
-  bool changes_user_ = false;  // the next command may, and waits for those before it
-  bool stopping_ = false;      // nothing is read any more
-  bool is_behind_ = false;     // commands are left for the next turn
+  std::optional<node::RequestId> step_;  // of action_, whose reply says how it goes on
+  bool logging_in_ = false;              // action_ is a login, whose result is to come
+  // The keys of a WATCH that are being read; no later command is meanwhile.
+  std::map<node::RequestId, std::string> watched_;
+  bool waits_for_earlier_ = false;  // the next command does
+  bool stopping_ = false;           // nothing is read any more
+  bool is_behind_ = false;          // commands are left for the next turn
 
   bool is_last_command_ = false;  // action_ is; stopping_ follows when it needs no more input
   bool has_given_up_ = false;

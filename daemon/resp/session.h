@@ -14,6 +14,7 @@
 #include "daemon/node/base/request.h"
 #include "daemon/resp/budget.h"
 #include "daemon/resp/command_counts.h"
+#include "daemon/resp/slow_log.h"
 #include "daemon/resp/user.h"
 
 namespace torc::resp {
@@ -82,6 +83,7 @@ struct SessionInfo {
   std::string version;                   // of torc
   bool needs_user = false;               // nothing may run before AUTH
   std::optional<ClusterNode> cluster{};  // none: it is told of a standalone Redis
+  SlowLog* slow_log = nullptr;           // null: no command is timed
 };
 
 struct Connection;

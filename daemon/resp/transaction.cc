@@ -125,16 +125,14 @@ void Transaction::refuse(std::string reason) {
   bytes = 0;
 }
 
-void Transaction::on_watched(std::string_view key, const node::Reply& reply) {
-  const auto* read = std::get_if<node::GetReply>(&reply);
-  if (read == nullptr) return on_watch_refused(key, 1);
+void Transaction::on_watched(std::string_view key, const node::GetReply& read) {
   Key* const watched = add_key(key);
   if (watched == nullptr || watched->watch.is_watched()) return;
   pb::AtomicCommand& watch = watched->watch;
   watch.set_is_watched(true);
-  watch.set_watched_hlc(read->changed);
-  watch.set_watched_at(read->read_at);
-  watch.set_had_value(read->found);
+  watch.set_watched_hlc(read.changed);
+  watch.set_watched_at(read.read_at);
+  watch.set_had_value(read.found);
 }
 
 void Transaction::on_watch_refused(std::string_view first_key, size_t count) {

@@ -65,7 +65,7 @@ struct Transaction {
   // EXEC will refuse everything. The first reason counts.
   void refuse(std::string reason);
   // WATCH has read this key.
-  void on_watched(std::string_view key, const node::Reply& reply);
+  void on_watched(std::string_view key, const node::GetReply& read);
   // A WATCH of so many keys was refused. EXEC will be, too: a pipeline has sent it already.
   void on_watch_refused(std::string_view first_key, size_t count);
   // What EXEC asks the Node for: on one key an atomic request. None: it has no step and no key.

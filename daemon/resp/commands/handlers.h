@@ -20,6 +20,12 @@ void answer_ok(const Connection& connection, Action& action);
 // `command` in small letters; of a subcommand "command|subcommand".
 void answer_wrong_arity(std::string_view command, Action& action);
 
+constexpr std::string_view kSlowerThanName = "slowlog-log-slower-than";
+constexpr std::string_view kMaxLenName = "slowlog-max-len";
+constexpr std::string_view kConfigWords =
+    "ERR torc has CONFIG GET only, and CONFIG SET for slowlog-*: it is set by the flags and the "
+    "configuration file of torcd";
+
 namespace handlers {
 
 #define TORC_HANDLER(name) \
@@ -72,6 +78,9 @@ TORC_HANDLER(config);
 TORC_HANDLER(dbsize);
 TORC_HANDLER(info);
 TORC_HANDLER(time);
+// slow_log_commands.cc
+TORC_HANDLER(slowlog);
+TORC_HANDLER(config_set);
 // torc_commands.cc
 TORC_HANDLER(consistency);
 TORC_HANDLER(owners);

@@ -1,13 +1,10 @@
-// GET, and the commands that become one request for each key if they cannot be one for all.
-#include <algorithm>
-#include <functional>
+// GET, and the commands on any number of keys (multi_key_command.h).
 #include <optional>
 #include <string>
 #include <string_view>
-#include <tuple>
 #include <utility>
-#include <vector>
 
+#include "daemon/node/base/node_config.h"
 #include "daemon/node/values/numbers.h"
 #include "daemon/resp/commands.h"
 #include "daemon/resp/commands/handlers.h"
@@ -17,67 +14,13 @@
 namespace torc::resp {
 namespace {
 
-// Weak levels promise no moment, and a transaction would need a majority.
-bool may_be_whole(const Arguments& arguments, Action::Part part, const Connection& connection) {
-  const size_t stride = part == Action::Part::kSet ? 2 : 1;
-  const size_t keys = (arguments.size() - 1) / stride;
-  const node::Level level =
-      part == Action::Part::kGet ? connection.read_level : connection.write_level;
-  const bool is_weak = level.kind == node::Level::kOne || level.kind == node::Level::kSloppy ||
-                       (level.kind == node::Level::kCount && level.count == 1);
-  if (keys == 1 || keys > node::TransactionRequest::kKeysMax || is_weak ||
-      connection.transaction.is_open) {
-    return false;
-  }
-  for (size_t i = 1 + stride; i < arguments.size(); i += stride) {
-    if (arguments[i] != arguments[1]) return true;
-  }
-  return false;
-}
+using KeysVerb = MultiKeyCommand::Verb;
 
-void request_each_key(const Arguments& arguments, Rendering part, Rendering end,
-                      Action::Part request, Connection& connection, Action& action) {
-  if (may_be_whole(arguments, request, connection)) {
-    handlers::call(arguments, connection, action);
-    action.is_whole_first = !is_error(action);
-    action.is_refused = false;
-    action.answer.clear();
-    if (action.is_whole_first && request == Action::Part::kGet) {
-      auto& whole = std::get<node::TransactionRequest>(action.request);
-      whole.level = connection.read_level;
-      for (auto& key : whole.keys) key.needs_value = part == Rendering::kPartValue;
-    }
-  }
-  action.kind = Action::Kind::kEachKey;
-  action.rendering = part;
-  action.end = end;
-  action.part = request;
-  action.keys.clear();
-  action.next_key = 1;
-}
-
-// Of a key that is named several times, only the last value is written. Weak writes to one key run
-// one after another, so a thousand of them would take a thousand syncs. The keys are sorted, since
-// a table would be slow for those that were chosen for their hashes.
-void drop_repeated(const Arguments& arguments, std::vector<size_t>& keys) {
-  struct Named {
-    size_t hash;  // compared first, since that is quick
-    std::string_view key;
-    size_t at;
-  };
-  std::vector<Named> named;
-  named.reserve(keys.size());
-  for (const size_t i : keys) {
-    named.push_back({std::hash<std::string_view>()(arguments[i]), arguments[i], i});
-  }
-  std::ranges::sort(named, {},
-                    [](const Named& one) { return std::tie(one.hash, one.key, one.at); });
-  keys.clear();
-  for (size_t i = 0; i < named.size(); ++i) {
-    const bool is_last = i + 1 == named.size() || named[i].key != named[i + 1].key;
-    if (is_last) keys.push_back(named[i].at);
-  }
-  std::ranges::sort(keys);
+void request_keys(KeysVerb verb, const Arguments& arguments, Connection& connection,
+                  Action& action) {
+  if (connection.transaction.is_open) return handlers::call(arguments, connection, action);
+  action.kind = Action::Kind::kMultiKey;
+  action.multi_key.begin(verb, arguments, connection);
 }
 
 bool check_keys(const Arguments& arguments, size_t stride, Action& action) {
@@ -131,49 +74,6 @@ void request_get(std::string_view key, node::Level level, Rendering rendering, A
   action.request = node::GetRequest{std::string(key), level, wanted};
 }
 
-bool name_next_keys(const Arguments& arguments, Action& action) {
-  constexpr size_t kKeysAtOnce = 1024;
-  const size_t step = action.part == Action::Part::kSet ? 2 : 1;
-  action.keys.clear();
-  while (action.next_key < arguments.size() && action.keys.size() < kKeysAtOnce) {
-    action.keys.push_back(action.next_key);
-    action.next_key += step;
-  }
-  if (action.part != Action::Part::kGet) drop_repeated(arguments, action.keys);
-  return !action.keys.empty();
-}
-
-bool needs_parts(const Action& action, const node::Reply& reply) {
-  if (const auto* const done = std::get_if<node::AtomicReply>(&reply))
-    return action.part == Action::Part::kGet &&
-           done->outcome.steps(0).error().starts_with("TOOBIG");
-  const auto code = std::get<node::ErrorReply>(reply).code;
-  // A transaction needs room on the disks, and a deletion is to make some.
-  return code == node::ErrorReply::kTooBig ||
-         (code == node::ErrorReply::kDiskFull && action.part == Action::Part::kDelete);
-}
-
-node::Request part_request(const Action& action, const Arguments& arguments, size_t part,
-                           const Connection& connection) {
-  const size_t i = action.keys[part];
-  if (action.part == Action::Part::kWatch)
-    return node::GetRequest{std::string(arguments[i]), {}, node::ValueKind::kAny};
-  if (action.part == Action::Part::kGet) {
-    const bool counts_only = action.rendering == Rendering::kPartFound;
-    return node::GetRequest{std::string(arguments[i]), connection.read_level,
-                            counts_only ? node::ValueKind::kAny : node::ValueKind::kPlain};
-  }
-  node::PutRequest put;
-  put.key = arguments[i];
-  put.level = connection.write_level;
-  if (action.part == Action::Part::kSet) {
-    put.value = arguments[i + 1];
-  } else {
-    put.tombstone = true;
-  }
-  return put;
-}
-
 namespace handlers {
 
 void get(const Arguments& arguments, Connection& connection, Action& action) {
@@ -183,20 +83,17 @@ void get(const Arguments& arguments, Connection& connection, Action& action) {
 
 void del(const Arguments& arguments, Connection& connection, Action& action) {
   if (!check_keys(arguments, 1, action)) return;
-  request_each_key(arguments, Rendering::kPartExisted, Rendering::kEndCount, Action::Part::kDelete,
-                   connection, action);
+  request_keys(KeysVerb::kDelete, arguments, connection, action);
 }
 
 void exists(const Arguments& arguments, Connection& connection, Action& action) {
   if (!check_keys(arguments, 1, action)) return;
-  request_each_key(arguments, Rendering::kPartFound, Rendering::kEndCount, Action::Part::kGet,
-                   connection, action);
+  request_keys(KeysVerb::kExists, arguments, connection, action);
 }
 
 void mget(const Arguments& arguments, Connection& connection, Action& action) {
   if (!check_keys(arguments, 1, action)) return;
-  request_each_key(arguments, Rendering::kPartValue, Rendering::kEndValues, Action::Part::kGet,
-                   connection, action);
+  request_keys(KeysVerb::kGet, arguments, connection, action);
 }
 
 void mset(const Arguments& arguments, Connection& connection, Action& action) {
@@ -204,11 +101,16 @@ void mset(const Arguments& arguments, Connection& connection, Action& action) {
     return answer_error("ERR wrong number of arguments for 'mset' command", action);
   }
   if (!check_keys(arguments, 2, action)) return;
+  size_t bytes = 0;
   for (size_t i = 2; i < arguments.size(); i += 2) {
     if (!check_value(arguments[i], action)) return;
+    bytes += arguments[i - 1].size() + arguments[i].size() + 2;
   }
-  request_each_key(arguments, Rendering::kPartOk, Rendering::kEndOk, Action::Part::kSet, connection,
-                   action);
+  // It reads no value, so a small one cannot be too large, and its input need not be kept.
+  const bool has_two_keys = arguments.size() > 3 && arguments[1] != arguments[3];
+  if (has_two_keys && bytes <= node::kSmallBytesMax && !is_weak(connection.write_level))
+    return call(arguments, connection, action);
+  request_keys(KeysVerb::kSet, arguments, connection, action);
 }
 
 }  // namespace handlers

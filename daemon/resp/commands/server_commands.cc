@@ -1,6 +1,5 @@
 // The commands about the daemon.
 #include <algorithm>
-#include <array>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,19 +17,25 @@ constexpr size_t kPatternsMax = 64;
 // Settings that Redis clients read, with the values that describe torc.
 struct Setting {
   std::string_view name;
-  std::string_view value;
+  std::string value;
 };
-constexpr auto kSettings = std::to_array<Setting>({
-    {"appendfsync", "always"},
-    {"appendonly", "yes"},
-    {"cluster-enabled", "no"},
-    {"databases", "1"},
-    {"maxmemory", "0"},
-    {"maxmemory-policy", "noeviction"},
-    {"proto-max-bulk-len", "16777216"},
-    {"save", ""},
-    {"timeout", "0"},
-});
+std::vector<Setting> settings_of(const SessionInfo& info) {
+  const SlowLogSettings slow_log =
+      info.slow_log != nullptr ? info.slow_log->settings() : SlowLogSettings();
+  return {
+      {"appendfsync", "always"},
+      {"appendonly", "yes"},
+      {"cluster-enabled", info.cluster ? "yes" : "no"},
+      {"databases", "1"},
+      {"maxmemory", "0"},
+      {"maxmemory-policy", "noeviction"},
+      {"proto-max-bulk-len", "16777216"},
+      {"save", ""},
+      {kSlowerThanName, std::to_string(slow_log.slower_than_us)},
+      {kMaxLenName, std::to_string(slow_log.max_len)},
+      {"timeout", "0"},
+  };
+}
 
 void write_lower(std::string_view upper, ReplyWriter& writer) {
   writer.bulk(lower_case(upper));
@@ -199,16 +204,14 @@ void command(const Arguments& arguments, Connection& connection, Action& action)
 }
 
 void config(const Arguments& arguments, Connection& connection, Action& action) {
-  if (!equals_word(arguments[1], "GET")) {
-    return answer_refusal(
-        "ERR torc has CONFIG GET only: it is set by the flags and the configuration file of torcd",
-        action);
-  }
+  if (equals_word(arguments[1], "SET")) return config_set(arguments, connection, action);
+  if (!equals_word(arguments[1], "GET")) return answer_refusal(kConfigWords, action);
   if (arguments.size() < 3) return answer_wrong_arity("config|get", action);
   if (arguments.size() - 2 > kPatternsMax) {
     return answer_error("ERR CONFIG GET takes at most 64 patterns", action);
   }
-  std::array<bool, kSettings.size()> wanted{};
+  const std::vector<Setting> settings = settings_of(connection.info);
+  std::vector<bool> wanted(settings.size());
   size_t pattern_bytes = 0;
   for (size_t i = 2; i < arguments.size(); ++i) {
     pattern_bytes += arguments[i].size();
@@ -218,17 +221,16 @@ void config(const Arguments& arguments, Connection& connection, Action& action) 
                           action);
     }
     const node::Glob glob(lower_case(arguments[i]));
-    for (size_t s = 0; s < kSettings.size(); ++s) {
-      wanted[s] = wanted[s] || glob.matches(kSettings[s].name);
+    for (size_t s = 0; s < settings.size(); ++s) {
+      wanted[s] = wanted[s] || glob.matches(settings[s].name);
     }
   }
   ReplyWriter writer(action.answer, connection.protocol);
   writer.map(static_cast<size_t>(std::ranges::count(wanted, true)));
-  for (size_t s = 0; s < kSettings.size(); ++s) {
+  for (size_t s = 0; s < settings.size(); ++s) {
     if (!wanted[s]) continue;
-    writer.bulk(kSettings[s].name);
-    const bool is_cluster = connection.info.cluster && kSettings[s].name == "cluster-enabled";
-    writer.bulk(is_cluster ? "yes" : kSettings[s].value);
+    writer.bulk(settings[s].name);
+    writer.bulk(settings[s].value);
   }
 }
 

@@ -1,6 +1,7 @@
 // The commands of transactions, and how they queue others.
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "daemon/resp/commands.h"
 #include "daemon/resp/commands/handlers.h"
@@ -31,11 +32,7 @@ void prepare_queued(const Command& command, const Arguments& arguments, Connecti
   if (command.handler == handlers::hello || command.handler == handlers::consistency) return;
   // EXEC looks at the watched key before it runs anything.
   if (command.handler == handlers::unwatch) return answer_ok(connection, action);
-  if (command.handler != handlers::client) {
-    command.handler(arguments, connection, action);
-    if (action.kind == Action::Kind::kEachKey) handlers::call(arguments, connection, action);
-    return;
-  }
+  if (command.handler != handlers::client) return command.handler(arguments, connection, action);
 
   Transaction& transaction = connection.transaction;
   ClientNames before = connection.names;
@@ -48,18 +45,25 @@ void queue(const Command& command, const Arguments& arguments, Connection& conne
            Action& action) {
   Transaction& transaction = connection.transaction;
   action.is_barrier = false;
-  if (action.kind == Action::Kind::kAnswer && !action.answer.empty()) {
-    transaction.add_text(std::move(action.answer));
-  } else if (is_question(command, arguments)) {
-    transaction.add_question(std::move(action.request), action.rendering);
-  } else if (action.kind == Action::Kind::kRequest && is_backdated(action.request)) {
+  const bool is_request = action.kind == Action::Kind::kRequest;
+  const bool is_text = action.kind == Action::Kind::kAnswer && !action.answer.empty();
+  const bool is_step = is_request && node::command_of(action.request) != nullptr;
+  if (is_request && is_backdated(action.request)) {
     transaction.refuse(": its commands happen now, and none can have AT");
-  } else if (action.kind == Action::Kind::kRequest && node::command_of(action.request) != nullptr) {
-    transaction.add(std::move(action.request), action.rendering, action.step);
-  } else {
+  } else if (!is_text && !is_step && !is_question(command, arguments)) {
     transaction.refuse(": '" + lower_case(command.name) +
                        "' is no change or read of given keys, and cannot be in a transaction");
   }
+  const bool was_refused = !transaction.refusal.empty();
+  if (is_text) {
+    transaction.add_text(std::move(action.answer));
+  } else if (is_step) {
+    transaction.add(std::move(action.request), action.rendering, action.step);
+  } else if (!was_refused) {
+    transaction.add_question(std::move(action.request), action.rendering);
+  }
+  if (!was_refused && !transaction.refusal.empty())  // this command has passed a limit
+    return answer_error("TOOBIG the transaction is discarded" + transaction.refusal, action);
   action.kind = Action::Kind::kAnswer;
   action.answer.clear();
   ReplyWriter(action.answer, connection.protocol).simple("QUEUED");
@@ -106,17 +110,14 @@ void watch(const Arguments& arguments, Connection& connection, Action& action) {
        ++i) {
     if (arguments[i] == transaction.unread) transaction.refusal.clear();  // a new try
   }
-  action.keys.clear();
+  std::vector<size_t> keys;
   for (size_t i = 1; i < arguments.size(); ++i) {
     if (transaction.add_key(arguments[i]) != nullptr && !transaction.watches(arguments[i]))
-      action.keys.push_back(i);
+      keys.push_back(i);
   }
-  if (action.keys.empty() || !transaction.refusal.empty()) return answer_ok(connection, action);
-  action.kind = Action::Kind::kEachKey;
-  action.part = Action::Part::kWatch;
-  action.rendering = Rendering::kPartOk;
-  action.end = Rendering::kEndOk;
-  action.next_key = arguments.size();
+  if (keys.empty() || !transaction.refusal.empty()) return answer_ok(connection, action);
+  action.kind = Action::Kind::kMultiKey;
+  action.multi_key.begin_watch(arguments, std::move(keys));
 }
 
 void unwatch(const Arguments&, Connection& connection, Action& action) {

@@ -7,9 +7,9 @@
 
 #include "daemon/node/values/lua/script.h"
 #include "daemon/node/values/script_record.h"
+#include "daemon/resp/call_step.h"
 #include "daemon/resp/commands.h"
 #include "daemon/resp/commands/handlers.h"
-#include "placement/hash.h"
 
 namespace torc::resp {
 namespace {
@@ -19,12 +19,6 @@ constexpr size_t kOptionsBytesMax = 256;
 
 const Command& command_of(const Action& action) {
   return commands()[action.command - 1];
-}
-
-uint64_t next_seed(Connection& connection) {
-  if (connection.random == 0)
-    connection.random = placement::hash_bytes(connection.info.remote, connection.info.id);
-  return node::next_random(connection.random);
 }
 
 // `more_bytes` are allowed beyond the limit.
@@ -71,10 +65,11 @@ std::optional<CommandKeys> checked_keys(const Command& command, const Arguments&
 }
 
 // Asks for one step on these keys, and returns it with what it has to know of its client.
-pb::AtomicStep& request_step(const CommandKeys& keys, node::Level level, Connection& connection,
-                             Action& action) {
+pb::AtomicStep& request_step(const CommandKeys& keys, std::string words, bool is_read_only,
+                             node::Level level, Connection& connection, Action& action) {
   action.kind = Action::Kind::kRequest;
   action.rendering = Rendering::kReply;
+  if (is_read_only) level = {};
   if (keys.only) {
     action.request = node::AtomicRequest{std::string(*keys.only), {}, level};
   } else {
@@ -83,11 +78,9 @@ pb::AtomicStep& request_step(const CommandKeys& keys, node::Level level, Connect
       transaction.keys.push_back({std::string(key), !action.step.replaces});
     action.request = std::move(transaction);
   }
-  pb::AtomicStep& step = *node::command_of(action.request)->add_steps();
-  step.set_is_resp3(connection.protocol == Protocol::kResp3);
-  step.set_seed(next_seed(connection));
+  pb::AtomicStep& step = add_call_step(*node::command_of(action.request), caller_of(connection),
+                                       std::move(words), is_read_only);
   if (const User* const user = connection.user.get()) {
-    step.set_denies_read(!user->may_read);
     step.set_denies_write(!user->may_write);
     step.set_denies_channels(!user->may_use_all());
   }
@@ -138,10 +131,7 @@ void request_command(const Command& command, const Arguments& arguments, node::L
     return request_read(command, arguments, *keys->only, connection, action);
   const bool writes = command.writes() && !reads;
   pb::AtomicStep& step =
-      request_step(*keys, writes ? write_level : node::Level(), connection, action);
-  step.set_kind(pb::AtomicStep::CALL);
-  step.set_value(node::pack_words(arguments));
-  step.set_is_read_only(!writes);
+      request_step(*keys, node::pack_words(arguments), !writes, write_level, connection, action);
   step.set_wants_value(reads || outlook.has_large_reply);
   step.set_publishes(command.publishes());
 }
@@ -192,11 +182,9 @@ void eval(const Arguments& arguments, Connection& connection, Action& action) {
   if (!check_words(arguments, 0, action)) return;
   const auto keys = checked_keys(command, arguments, action);
   if (!keys) return;
-  pb::AtomicStep& step = request_step(
-      *keys, command.reads() ? node::Level() : connection.write_level, connection, action);
+  pb::AtomicStep& step = request_step(*keys, node::pack_words(arguments, 2), command.reads(),
+                                      connection.write_level, connection, action);
   step.set_kind(pb::AtomicStep::SCRIPT);
-  step.set_value(node::pack_words(arguments, 2));
-  step.set_is_read_only(command.reads());
   step.set_wants_value(true);
   step.set_sha(has_text ? node::sha_of(arguments[1]) : lower_case(arguments[1]));
   if (has_text) step.set_script(std::string(arguments[1]));

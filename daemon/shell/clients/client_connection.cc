@@ -39,14 +39,16 @@ constexpr std::string_view kPlainWords =
     "-ERR this daemon speaks TLS only (redis-cli --tls, torc --tls)\r\n";
 
 resp::SessionInfo session_info(uint32_t id, const Address& remote, const Address& local,
-                               const ServerFacts& server, bool needs_user) {
+                               const ServerFacts& server, bool needs_user,
+                               resp::SlowLog& slow_log) {
   const bool is_cluster = server.cluster && server.cluster->port == local.port;
   return {id,
           remote.to_string(),
           local.to_string(),
           server.version,
           needs_user,
-          is_cluster ? server.cluster : std::nullopt};
+          is_cluster ? server.cluster : std::nullopt,
+          &slow_log};
 }
 
 }  // namespace
@@ -68,8 +70,9 @@ ClientConnection::ClientConnection(UvHandle<uv_tcp_t> socket, uint32_t id,
                 if (error != 0) break_off(error);
                 mark_dirty();
               }),
-      session_(session_info(id, remote_, local_address(socket_.get()), server, needs_user), {},
-               *this, budget, &counts) {
+      session_(session_info(id, remote_, local_address(socket_.get()), server, needs_user,
+                            owner.slow_log()),
+               {}, *this, budget, &counts) {
   socket_->data = this;
   accepted_ms_ = uv_now(socket_->loop);
 }

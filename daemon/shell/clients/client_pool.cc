@@ -29,6 +29,7 @@ node::Reply reply_about(const SelectedClients& selected, node::ClientsRequest::V
 ClientPool::ClientPool(uv_loop_t* loop, ReadBuffer& buffer, const ClientLimits& limits,
                        const ClientAccess& access, const ServerFacts& facts, CommandSink& sink)
     : loop_(loop), access_(access), sink_(sink) {
+  totals_.slow_log.configure(limits.slow_log);
   reloader_ = make_handle(uv_timer_init, loop, this);
   const auto reload = [](uv_timer_t* timer) {
     const ClientAccess& files = static_cast<ClientPool*>(timer->data)->access_;

@@ -23,6 +23,7 @@
 #include "daemon/shell/clients/accounts.h"
 #include "daemon/shell/clients/client_connection.h"
 #include "daemon/shell/clients/login_queue.h"
+#include "daemon/shell/clients/shared_slow_log.h"
 #include "daemon/shell/clients/tls_files.h"
 #include "daemon/shell/read_buffer.h"
 #include "daemon/shell/uv_handle.h"
@@ -42,6 +43,7 @@ struct ClientLimits {
   // so long.
   size_t strangers_max = 1000;
   uint64_t stranger_ms_max = 30'000;
+  resp::SlowLogSettings slow_log{};  // at the start
 };
 
 // What clients must show. Null: nothing.
@@ -75,6 +77,7 @@ struct ClientTotals {
   std::atomic<size_t> held_bytes = 0;    // as last counted
   std::atomic<size_t> buffer_bytes = 0;  // of those, without a permit
   LoginQueue logins;
+  SharedSlowLog slow_log;
 };
 
 // Connections by their ids, each with its line if the request is for a list.
@@ -124,6 +127,7 @@ class ClientServer : private ClientConnection::Owner {
   void on_client_dirty(uint32_t id) override { dirty_.push_back(id); }
   bool has_time() override;
   HandshakeBudget& handshakes() override { return handshakes_; }
+  resp::SlowLog& slow_log() override { return totals_.slow_log; }
   void on_client_read(size_t bytes) override { read_bytes_ += bytes; }
   bool may_read_more() const override { return read_bytes_ < kReadBytesPerTurn; }
   std::optional<resp::LoginResult> on_client_login(uint32_t id, const std::string& user,

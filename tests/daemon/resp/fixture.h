@@ -94,7 +94,7 @@ struct FakeNode : SessionEnv {
     return node::ReturnedReply{std::make_shared<node::Request>(request)};
   }
 
-  // Commands on several keys then go key by key.
+  // Commands on several keys then go key by key, but for a small MSET.
   void refuse_transactions(node::ErrorReply::Code code = node::ErrorReply::kTooBig) {
     transaction_error = {code, "no transaction"};
   }
@@ -188,6 +188,9 @@ struct FakeNode : SessionEnv {
 
   node::Reply transact(const node::TransactionRequest& request) {
     if (transaction_error) return *transaction_error;
+    transaction_keys.push_back(request.keys.size());
+    if (request.keys.size() > transaction_keys_max)
+      return node::ErrorReply{node::ErrorReply::kTooBig, "too many"};
     std::vector<node::Key> keys;
     pb::AtomicOutcome outcome;
     for (const auto& key : request.keys) {
@@ -224,7 +227,9 @@ struct FakeNode : SessionEnv {
   std::map<std::string, Stored> store;
   std::map<std::string, node::ErrorReply> broken;  // keys whose requests fail
   std::optional<node::ErrorReply> transaction_error;
-  size_t chain_max = SIZE_MAX;  // the rest of a longer chain is returned
+  size_t transaction_keys_max = SIZE_MAX;
+  std::vector<size_t> transaction_keys;  // of each that was tried
+  size_t chain_max = SIZE_MAX;           // the rest of a longer chain is returned
   size_t chain_left = 0;
   bool has_next = false;
   size_t submitted = 0;
@@ -242,13 +247,15 @@ inline std::string command(std::initializer_list<std::string_view> arguments) {
 
 struct Talk {
   // With `shared` it has no budget of its own, and an id that no other has.
-  explicit Talk(SessionLimits limits = {}, bool needs_user = false, Budget* shared = nullptr)
+  explicit Talk(SessionLimits limits = {}, bool needs_user = false, Budget* shared = nullptr,
+                SlowLog* slow_log = nullptr)
       : budget(shared != nullptr ? *shared : own_budget),
         session({.id = shared != nullptr ? ++last_id : 5,
                  .remote = "127.0.0.1:9",
                  .local = "127.0.0.1:7001",
                  .version = "0.1.0+20270104.055300.g9592d9d0",
-                 .needs_user = needs_user},
+                 .needs_user = needs_user,
+                 .slow_log = slow_log},
                 limits, node, budget) {}
 
   // Answers the running request number `index`.
@@ -264,6 +271,8 @@ struct Talk {
       if (session.wants_bytes()) session.resume();
     }
   }
+  // Commands on several keys go key by key from now on.
+  void weaken() { REQUIRE(say("TORC.CONSISTENCY READ one WRITE one\r\n").starts_with("+OK")); }
   std::string take() {
     std::string taken = std::exchange(session.output(), {});
     session.on_output_taken();

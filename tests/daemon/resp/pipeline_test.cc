@@ -79,7 +79,7 @@ TEST_CASE("pipeline: a command on several keys is one request, and nothing overt
         "+OK\r\n*2\r\n$1\r\n1\r\n$1\r\n2\r\n:2\r\n:1\r\n:1\r\n:1\r\n");
   CHECK(talk.node.submitted == 6);
   talk.node.refuse_transactions();
-  CHECK(talk.say("MSET a 1 b 2\r\nINCR b\r\n") == "+OK\r\n:3\r\n");
+  CHECK(talk.say("SET b 2\r\nDEL a b\r\nINCR b\r\n") == "+OK\r\n:1\r\n:1\r\n");
 }
 
 TEST_CASE("pipeline: it goes key by key only if it is too large, or deletes from a full disk") {
@@ -91,21 +91,6 @@ TEST_CASE("pipeline: it goes key by key only if it is too large, or deletes from
   CHECK(talk.node.submitted == 2);
   CHECK(talk.say("DEL a b\r\n") == ":0\r\n");
   CHECK(talk.node.submitted == 5);
-}
-
-TEST_CASE("pipeline: at a weak level, or with too many keys, it goes key by key at once") {
-  const auto is_whole = [](const std::string& before, size_t keys) {
-    Talk talk;
-    talk.say(before);
-    std::string bytes = "*" + std::to_string(keys + 1) + "\r\n$4\r\nMGET\r\n";
-    for (size_t i = 0; i < keys; ++i) bytes += "$7\r\n" + std::to_string(1'000'000 + i) + "\r\n";
-    talk.session.on_bytes(bytes);
-    return node::is_one_of<node::TransactionRequest>(talk.node.running.at(0).request);
-  };
-  CHECK(is_whole("TORC.CONSISTENCY WRITE one\r\n", 2));
-  CHECK_FALSE(is_whole("TORC.CONSISTENCY READ one\r\n", 2));
-  CHECK(is_whole("", 100'000));
-  CHECK_FALSE(is_whole("", 100'001));
 }
 
 TEST_CASE("pipeline: an MGET that is too large for one reply of the Node still arrives") {
@@ -186,7 +171,7 @@ TEST_CASE("pipeline: at its limit nothing is read, and it goes on when there is 
 
 TEST_CASE("pipeline: a command over more keys than the limit runs in portions") {
   Talk talk({.pipeline_max = 3});
-  talk.node.refuse_transactions();
+  talk.weaken();
   std::string set = "*21\r\n$4\r\nMSET\r\n";
   std::string get = "*11\r\n$4\r\nMGET\r\n";
   std::string values = "*10\r\n";
@@ -202,7 +187,7 @@ TEST_CASE("pipeline: a command over more keys than the limit runs in portions") 
 
 TEST_CASE("pipeline: a command over many keys gives up the rest when one has failed") {
   Talk talk({.pipeline_max = 2});
-  talk.node.refuse_transactions();
+  talk.weaken();
   talk.node.broken["a"] = {node::ErrorReply::kUnavailable, "x"};
   CHECK(talk.say({"MSET", "a", "1", "b", "2", "c", "3", "d", "4"}) == "-UNAVAILABLE x\r\n");
   CHECK(talk.node.store.contains("b"));  // was under way
@@ -397,7 +382,7 @@ TEST_CASE(
     RC_ASSERT(calm.node.running.empty());
 
     Talk busy({.pipeline_max = *rc::gen::inRange<size_t>(1, 20)});
-    if (*rc::gen::arbitrary<bool>()) busy.node.refuse_transactions();
+    if (*rc::gen::arbitrary<bool>()) busy.weaken();
     busy.node.chain_max = *rc::gen::inRange<size_t>(1, 8);
     std::string said;
     size_t sent = 0;

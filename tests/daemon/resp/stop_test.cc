@@ -23,9 +23,10 @@ TEST_CASE("stop: a command with several keys is not left half done") {
   Talk talk({.pipeline_max = 2});
   SUBCASE("at one moment") {}
   SUBCASE("key by key") {
-    talk.node.refuse_transactions();
+    talk.weaken();
   }
-  talk.session.on_bytes(command({"MSET", "a", "1", "b", "2", "c", "3"}) + "SET d 4\r\n");
+  const std::string large(20'000, 'v');  // behind a small MSET, the next command has begun
+  talk.session.on_bytes(command({"MSET", "a", "1", "b", "2", "c", large}) + "SET d 4\r\n");
   talk.session.stop();
   talk.answer_all();
   CHECK(talk.take() == "+OK\r\n");
@@ -72,12 +73,10 @@ TEST_CASE("stop: a command that hangs does not keep back the answers behind it")
 
 TEST_CASE("stop: a command whose keys were not all begun has an unknown outcome") {
   Talk talk({.pipeline_max = 1});
-  talk.node.refuse_transactions();
+  talk.weaken();
   talk.session.on_bytes(command({"MSET", "a", "1", "b", "2"}));
-  talk.answer(0);
-  SUBCASE("none was") {}
-  SUBCASE("one was") {
-    talk.session.resume();
+  SUBCASE("none is done") {}
+  SUBCASE("one is") {
     talk.answer(0);
   }
   talk.session.give_up();
@@ -89,16 +88,16 @@ TEST_CASE("stop: a command on several keys at one moment gets one answer") {
   Talk talk;
   std::string wanted(kUnknown);
   SUBCASE("it runs") {
-    talk.session.on_bytes("MSET a 1 b 2\r\nPING\r\n");
+    talk.session.on_bytes("DEL a b\r\nPING\r\n");
   }
   SUBCASE("it waits") {
     talk.session.on_bytes("GET a\r\nMSET a 1 b 2\r\n");
     wanted += "-UNAVAILABLE this daemon is stopping\r\n";
   }
   SUBCASE("it has just been answered") {
-    talk.session.on_bytes("MSET a 1 b 2\r\nPING\r\n");
+    talk.session.on_bytes("DEL a b\r\nPING\r\n");
     talk.answer(0);
-    wanted = "+OK\r\n";
+    wanted = ":0\r\n";
   }
   talk.session.stop();
   talk.session.give_up();

@@ -15,6 +15,10 @@ std::string discarded(std::string_view why) {
   return "-EXECABORT Transaction discarded" + std::string(why) + "\r\n";
 }
 
+std::string too_big(std::string_view why) {
+  return "-TOOBIG the transaction is discarded" + std::string(why) + "\r\n";
+}
+
 }  // namespace
 
 TEST_CASE(
@@ -384,14 +388,15 @@ TEST_CASE("transaction: it has at most so many commands and bytes") {
   talk.say({"MULTI"});
   for (size_t i = 0; i < Transaction::kStepsMax; ++i) talk.say({"INCR", "k"});
   CHECK(talk.session.waiting_bytes() >= Transaction::kStepsMax * sizeof(pb::AtomicStep));
-  CHECK(talk.say({"INCR", "k"}) == kQueued);
+  CHECK(talk.say({"INCR", "k"}) == too_big(": it has more than 100000 commands"));
+  CHECK(talk.say({"INCR", "k"}) == kQueued);  // as after any error
   CHECK(talk.say({"EXEC"}) == discarded(": it has more than 100000 commands"));
 
   talk.say({"MULTI"});
   const std::string quarter(Transaction::kBytesMax / 4, 'v');
   for (int i = 0; i < 4; ++i) CHECK(talk.say({"SET", "k", quarter}) == kQueued);
   CHECK(talk.session.waiting_bytes() >= Transaction::kBytesMax);
-  talk.say({"APPEND", "k", "v"});
+  CHECK(talk.say({"APPEND", "k", "v"}) == too_big(": its values have more than 64 MiB"));
   CHECK(talk.session.waiting_bytes() < 1024);
   CHECK(talk.say({"EXEC"}) == discarded(": its values have more than 64 MiB"));
   CHECK(talk.node.submitted == 0);
@@ -406,7 +411,8 @@ TEST_CASE("transaction: it takes 100,000 keys, and no more") {
   CHECK(talk.say({"EXEC"}).size() == 8 + 50'000 * 5);
   CHECK(talk.node.store.size() == 100'000);
   CHECK(talk.budget.commands.held() == 0);
-  talk.say(commands + "GET c\r\n");
+  CHECK(talk.say(commands + "GET c\r\n")
+            .ends_with(kQueued + too_big(": it has more than 100000 keys")));
   CHECK(talk.say({"EXEC"}) == discarded(": it has more than 100000 keys"));
 }
 

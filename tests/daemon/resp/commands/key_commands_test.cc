@@ -84,7 +84,7 @@ TEST_CASE("keys: one key's error is the answer of a command over many") {
   talk.node.broken["b"] = {node::ErrorReply::kUnavailable, "n2 and n3 are away"};
   SUBCASE("at one moment") {}
   SUBCASE("key by key") {
-    talk.node.refuse_transactions();
+    talk.weaken();
   }
   const std::string error = "-UNAVAILABLE n2 and n3 are away\r\n";
   CHECK(talk.say({"MGET", "a", "b", "c"}) == error);

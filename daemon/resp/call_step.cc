@@ -1,0 +1,35 @@
+#include "daemon/resp/call_step.h"
+
+#include <utility>
+
+#include "daemon/resp/connection.h"
+#include "placement/hash.h"
+
+namespace torc::resp {
+
+uint64_t next_seed(Connection& connection) {
+  if (connection.random == 0)
+    connection.random = placement::hash_bytes(connection.info.remote, connection.info.id);
+  return node::next_random(connection.random);
+}
+
+node::Caller caller_of(Connection& connection) {
+  return {.protocol = connection.protocol,
+          .may_read = connection.user == nullptr || connection.user->may_read,
+          .random = next_seed(connection)};
+}
+
+pb::AtomicStep& add_call_step(pb::AtomicCommand& command, const node::Caller& caller,
+                              std::string words, bool is_read_only) {
+  pb::AtomicStep& step = *command.add_steps();
+  step.set_kind(pb::AtomicStep::CALL);
+  step.set_value(std::move(words));
+  step.set_is_read_only(is_read_only);
+  step.set_wants_value(is_read_only);
+  step.set_is_resp3(caller.protocol == Protocol::kResp3);
+  step.set_denies_read(!caller.may_read);
+  step.set_seed(caller.random);
+  return step;
+}
+
+}  // namespace torc::resp

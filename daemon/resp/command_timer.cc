@@ -1,0 +1,93 @@
+#include "daemon/resp/command_timer.h"
+
+#include <algorithm>
+#include <cstring>
+#include <utility>
+
+#include "daemon/resp/slow_log.h"
+
+namespace torc::resp {
+namespace {
+
+// As in Redis: of more words, the last that is shown says how many are left out.
+constexpr size_t kLoggedWordsMax = 32;
+constexpr size_t kLoggedWordBytesMax = 128;
+
+size_t kept_words(size_t words) {
+  return words <= kLoggedWordsMax ? words : kLoggedWordsMax - 1;
+}
+
+void append_size(size_t size, std::string& out) {
+  const auto number = static_cast<uint32_t>(size);
+  out.append(reinterpret_cast<const char*>(&number), sizeof number);
+}
+
+}  // namespace
+
+void CommandTimer::on_command(const Arguments& arguments, bool may_be_logged) {
+  if (connection_.info.slow_log == nullptr) return;
+  if (words_.empty()) restart();
+  const size_t words = may_be_logged ? arguments.size() : 0;
+  append_size(words, words_);
+  for (size_t i = 0; i < kept_words(words); ++i) {
+    append_size(arguments[i].size(), words_);
+    words_.append(arguments[i].substr(0, kLoggedWordBytesMax));
+  }
+}
+
+void CommandTimer::restart() {
+  if (const SlowLog* const slow_log = connection_.info.slow_log) since_us_ = slow_log->now_us();
+}
+
+void CommandTimer::on_answer() {
+  if (words_.empty()) return;  // an error of the protocol answers no command
+  const uint64_t began_us = since_us_;
+  restart();
+  const uint64_t duration_us = since_us_ - began_us;
+  const int64_t threshold_us = connection_.info.slow_log->settings().slower_than_us;
+  const size_t words = take_number();
+  if (words > 0 && threshold_us >= 0 && std::cmp_greater_equal(duration_us, threshold_us)) {
+    log(words, duration_us);
+  } else {
+    for (size_t i = 0; i < kept_words(words); ++i) take_word();
+  }
+  // No more is moved than was taken.
+  if (taken_ >= words_.size() - taken_) words_.erase(0, std::exchange(taken_, 0));
+}
+
+void CommandTimer::trim() {
+  if (words_.empty()) words_.shrink_to_fit();
+}
+
+uint32_t CommandTimer::take_number() {
+  uint32_t number = 0;
+  std::memcpy(&number, words_.data() + taken_, sizeof number);
+  taken_ += sizeof number;
+  return number;
+}
+
+CommandTimer::Word CommandTimer::take_word() {
+  const size_t bytes = take_number();
+  const auto kept = std::string_view(words_).substr(taken_, std::min(bytes, kLoggedWordBytesMax));
+  taken_ += kept.size();
+  return {kept, bytes};
+}
+
+void CommandTimer::log(size_t words, uint64_t duration_us) {
+  const auto more = [](size_t count, const char* noun) {
+    return "... (" + std::to_string(count) + " more " + noun + ")";
+  };
+  SlowCommand command{.duration_us = duration_us,
+                      .remote = connection_.info.remote,
+                      .client_name = connection_.names.name.substr(0, kLoggedWordBytesMax)};
+  for (size_t i = 0; i < kept_words(words); ++i) {
+    const auto [kept, bytes] = take_word();
+    std::string& word = command.words.emplace_back(kept);
+    if (bytes > kept.size()) word += more(bytes - kept.size(), "bytes");
+  }
+  if (words > kept_words(words))
+    command.words.push_back(more(words - kept_words(words), "arguments"));
+  connection_.info.slow_log->add(std::move(command));
+}
+
+}  // namespace torc::resp

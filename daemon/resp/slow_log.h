@@ -1,0 +1,45 @@
+// SlowLog: the commands that have taken longest at this daemon, for SLOWLOG. All sessions share
+// one, from any thread. The shell implements it, since that takes clocks and a lock.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace torc::resp {
+
+// The names, units and defaults are those of Redis.
+struct SlowLogSettings {
+  static constexpr uint32_t kLengthLimit = 10'000;  // an entry has up to 6 KB
+
+  int64_t slower_than_us = 10'000;  // 0: all commands; negative: none
+  uint32_t max_len = 128;
+};
+
+struct SlowCommand {
+  uint64_t id = 0;
+  int64_t unix_seconds = 0;
+  uint64_t duration_us = 0;
+  std::vector<std::string> words{};
+  std::string remote{};
+  std::string client_name{};
+};
+
+class SlowLog {
+ public:
+  virtual ~SlowLog() = default;
+
+  // Of a steady clock.
+  virtual uint64_t now_us() const = 0;
+  virtual SlowLogSettings settings() const = 0;
+  virtual void configure(const SlowLogSettings& settings) = 0;
+  // Gives it its id and time, and drops the oldest beyond max_len.
+  virtual void add(SlowCommand command) = 0;
+  // At most so many, the newest first.
+  virtual std::vector<SlowCommand> newest(size_t count) const = 0;
+  virtual size_t size() const = 0;
+  virtual void clear() = 0;
+};
+
+}  // namespace torc::resp

@@ -1,0 +1,34 @@
+// SharedSlowLog: the resp::SlowLog of a daemon. A command that is not slow takes no lock. For any
+// thread.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <mutex>
+#include <vector>
+
+#include "daemon/resp/slow_log.h"
+
+namespace torc::shell {
+
+class SharedSlowLog final : public resp::SlowLog {
+ public:
+  uint64_t now_us() const override;
+  resp::SlowLogSettings settings() const override { return {slower_than_us_, max_len_}; }
+  void configure(const resp::SlowLogSettings& settings) override;
+  void add(resp::SlowCommand command) override;
+  std::vector<resp::SlowCommand> newest(size_t count) const override;
+  size_t size() const override;
+  void clear() override;
+
+ private:
+  std::atomic<int64_t> slower_than_us_ = resp::SlowLogSettings().slower_than_us;
+  std::atomic<uint32_t> max_len_ = resp::SlowLogSettings().max_len;
+  mutable std::mutex mutex_;                // of what follows
+  std::deque<resp::SlowCommand> commands_;  // the newest first
+  uint64_t next_id_ = 0;
+};
+
+}  // namespace torc::shell

@@ -1,0 +1,86 @@
+// What a session adds to the slow log.
+#include "daemon/resp/command_timer.h"
+
+#include <doctest/doctest.h>
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tests/daemon/resp/fixture.h"
+
+namespace torc::resp::command_timer_test {
+namespace {
+
+using Words = std::vector<std::string>;
+
+struct FakeSlowLog : SlowLog {
+  uint64_t now_us() const override { return now; }
+  SlowLogSettings settings() const override { return configured; }
+  void configure(const SlowLogSettings& wanted) override { configured = wanted; }
+  void add(SlowCommand command) override { added.push_back(std::move(command)); }
+  std::vector<SlowCommand> newest(size_t /*count*/) const override { return added; }
+  size_t size() const override { return added.size(); }
+  void clear() override { added.clear(); }
+
+  uint64_t now = 0;
+  SlowLogSettings configured;
+  std::vector<SlowCommand> added;
+};
+
+TEST_CASE("slow log: a delay is logged once, for the command that had it") {
+  FakeSlowLog log;
+  Talk talk({}, false, nullptr, &log);
+  log.now = 1'000'000;
+  talk.session.on_bytes("INCR a\r\nPING\r\nINCR b\r\nINCR c\r\nSLOWLOG LEN\r\n");
+  log.now += 9'999;
+  talk.answer(0);
+  log.now += 10'000;
+  CHECK(talk.say("").ends_with(":1\r\n:1\r\n:1\r\n"));
+  CHECK(talk.say("SLOWLOG GET\r\n") ==
+        "*1\r\n*6\r\n:0\r\n:0\r\n:10000\r\n*2\r\n$4\r\nINCR\r\n$1\r\nb\r\n$11\r\n127.0.0.1:9\r\n"
+        "$0\r\n\r\n");
+}
+
+TEST_CASE("slow log: a client that leaves its answers unread makes no command slow") {
+  FakeSlowLog log;
+  Talk talk({.pause_bytes = 1000}, false, nullptr, &log);
+  talk.node.store["k"].value.assign(2000, 'v');
+  talk.session.on_bytes("GET k\r\nINCR n\r\n");
+  talk.answer_all();
+  log.now += 1'000'000;
+  talk.take();
+  CHECK(talk.say("") == ":1\r\n");
+  CHECK(log.added.empty());
+}
+
+TEST_CASE("slow log: words are cut as in Redis") {
+  FakeSlowLog log;
+  log.configured.slower_than_us = 0;
+  Talk talk({}, false, nullptr, &log);
+  std::string del = "DEL";
+  for (int i = 1; i < 32; ++i) del += " " + std::to_string(i);
+  talk.say(del + "\r\n" + del + " 32\r\n" +
+           command({"SET", std::string(128, 'k'), std::string(130, 'v')}));
+  REQUIRE(log.added.size() == 3);
+  CHECK(log.added[0].words.back() == "31");
+  CHECK(log.added[1].words.size() == 32);
+  CHECK(log.added[1].words.back() == "... (2 more arguments)");
+  CHECK(log.added[2].words ==
+        Words{"SET", std::string(128, 'k'), std::string(128, 'v') + "... (2 more bytes)"});
+}
+
+TEST_CASE("slow log: no password is in it") {
+  FakeSlowLog log;
+  log.configured.slower_than_us = 0;
+  Talk talk({}, false, nullptr, &log);
+  const std::string secrets =
+      "AUTH default secret\r\nHELLO 2 AUTH default secret\r\nAUHT secret\r\n"
+      "CONFIG SET requirepass secret\r\nACL SETUSER a >secret\r\n";
+  talk.say(secrets + "MULTI\r\n" + secrets + "DISCARD\r\n");
+  REQUIRE(log.added.size() == 1);
+  CHECK(log.added[0].words == Words{"DISCARD"});
+}
+
+}  // namespace
+}  // namespace torc::resp::command_timer_test
