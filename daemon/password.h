@@ -3,6 +3,7 @@
 // passwords away. Pure functions, for any thread.
 #pragma once
 
+#include <array>
 #include <string>
 #include <string_view>
 
@@ -11,6 +12,11 @@ namespace torc {
 // What `torc user` may print, and `torcd` reads.
 constexpr size_t kUserPatternBytesMax = 1024;
 constexpr const char* kUserNameRule = "a user's name has 1..128 ASCII characters without spaces";
+constexpr size_t kUserPasswordsMax = 2;
+constexpr auto kUserRights =
+    std::to_array<std::string_view>({"read", "write", "admin", "flush", "-flush"});
+constexpr const char* kUserRightsWords = "read, write, admin, flush, -flush";
+constexpr const char* kUserFlushRule = "flush and -flush contradict each other";
 bool is_user_name(std::string_view name);
 
 // The PHC string format: "$scrypt$ln=15,r=8,p=3$SALT$HASH". `salt` should be 16 random bytes.

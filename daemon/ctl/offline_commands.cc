@@ -1,6 +1,7 @@
 #include "daemon/ctl/offline_commands.h"
 
 #include "daemon/ctl/commands.h"
+#include "daemon/password.h"
 
 namespace torc::ctl {
 namespace {
@@ -65,14 +66,20 @@ void OfflineCommands::add_user(CLI::App& app) {
       "user",
       "print a line for the file of `torcd --users`; the password is read from standard input");
   user->add_option("NAME", user_.name, "the user's name")->required();
-  user->add_option("--rights", user_.rights, "some of read, write and admin [read,write]")
+  user->add_option("--rights", user_.rights,
+                   "some of read, write, admin, and flush or -flush [read,write]")
       ->type_name("RIGHT")
       ->delimiter(',')
       ->allow_extra_args(false)
-      ->check(CLI::IsMember({"read", "write", "admin"}).description(""));
+      ->check(CLI::IsMember(std::vector<std::string>(kUserRights.begin(), kUserRights.end()))
+                  .description(""));
   user->add_option("--keys", user_.keys, "the keys that the user may use, like app:* [*]")
       ->type_name("PATTERN")
       ->allow_extra_args(false);
+  user->add_option("--add-password", user_.file,
+                   "print the user of this file, with a second password")
+      ->type_name("FILE")
+      ->excludes("--rights", "--keys");
   user->callback([this] { run_ = [this] { return result_of(make_user(user_)); }; });
 }
 
