@@ -5,7 +5,9 @@
 #include <initializer_list>
 
 #include "daemon/node/values/keyspace.h"
+#include "daemon/node/values/lua/message_pack.h"
 #include "daemon/node/values/lua/patterns.h"
+#include "daemon/node/values/lua/structs.h"
 
 extern "C" {
 #include <lua-bitop.h>
@@ -344,6 +346,8 @@ void open_libraries(lua_State* state) {
   open_global(state, "math", open_math);
   open_global(state, "bit", open_bit);
   open_global(state, "cjson", open_cjson);
+  open_global(state, "cmsgpack", open_cmsgpack);
+  open_global(state, "struct", open_struct);
 
   lua_pushvalue(state, LUA_GLOBALSINDEX);
   remove_fields(state, {"coroutine", "dofile", "getfenv", "load", "loadfile", "loadstring",

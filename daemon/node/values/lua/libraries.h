@@ -1,5 +1,5 @@
-// The functions that a script sees: Lua's base, string, table and math, cjson and bit. None reads
-// files or loads code, and those that can take long count their work. Pure.
+// The functions that a script sees: Lua's base, string, table and math; bit, cjson, cmsgpack and
+// struct. None reads files or loads code, and those that can take long count their work. Pure.
 #pragma once
 
 #include "daemon/node/values/lua/sandbox.h"

@@ -38,6 +38,9 @@ TEST_CASE("script: a limit ends it, whatever it catches, and nothing is written"
            "pcall(redis.call, 'GET', 'undeclared')",
            "return pcall(cjson.decode, '[' .. (('{},'):rep(1e3)):rep(2e3) .. '0]')",
            "return cjson.encode((('\\1'):rep(1e3)):rep(1e4))",
+           "local t = {} for i = 1, 16 do t = {t, t, t, t} end return pcall(cmsgpack.pack, t)",
+           "cmsgpack.unpack('\\221\\1\\0\\0\\0' .. (('\\192'):rep(1e3)):rep(3e3))",
+           "struct.size(((' '):rep(1e3)):rep(3e3))",
            "local s = ('x'):rep(1e6) while true do collectgarbage() end",
            "local t = {} for i=1,1e5 do t[i]=i end while true do table.foreach(t, redis.log) end",
            "table.insert({}, -2^31 + 1, 1)",
@@ -57,6 +60,9 @@ TEST_CASE("script: what would crash a plain Lua is an error") {
            "return string.find(string.rep('a', 9999), string.rep('a?', 9999))",
            "local function f() return f() + 1 end return f()",
            "local function f() return string.gsub('a', '.', f) end return f()",
+           "return cmsgpack.unpack(('\\145'):rep(1e6))",
+           "return cmsgpack.unpack(('\\129'):rep(1e6))",
+           "return struct.unpack('!8d', 'abcdefgh', -1)",
            "\x1bLuaQ",
        }) {
     CAPTURE(script);
