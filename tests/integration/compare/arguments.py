@@ -8,6 +8,10 @@ _EDGE_FLOATS = ["inf", "-inf", "+inf", "Infinity", "nan", "", "abc", " 1", "1 ",
 _WORDS = ["a", "b", "c", "d", "e", "ab", "B"]
 _NUMBERS = ["1", "2", "3", "10", "-4", "0", "7"]
 _YEAR_2100 = 4102444800
+_SPARSE, _DENSE = (f"HYLL{encoding}" + "\x00" * 10 + "\x80" for encoding in "\x01\x00")
+_CACHED = _SPARSE[:8] + "\x07" + "\x00" * 7
+_MALFORMED_COUNTERS = ["", "HYLL", _SPARSE, _DENSE, _CACHED, "hyll" + _SPARSE[4:] + "\x7f\xff", "HYLL\x02" + _SPARSE[5:] + "\x7f\xff",
+                       _SPARSE + "\x7f\xfe", _SPARSE + "\x7f\xfe\x83", _SPARSE + "\x7f\xff\x00", _DENSE + "\x00" * 12289]
 
 # For each kind, the usual values and the rare ones.
 _POOLS = {
@@ -18,6 +22,10 @@ _POOLS = {
     "count": (["0", "1", "1", "2", "2", "3", "5", "20", "-1", "-3"], _EDGE_INTEGERS),
     "offset": (["0", "1", "2", "7", "8", "13", "40", "300"], ["-1", *_EDGE_INTEGERS]),
     "bit": (["0", "1"], ["2", "-1", *NO_INTEGERS]),
+    "field_type": (["u1", "u2", "u8", "u16", "u63", "i1", "i5", "i8", "i32", "i63", "i64"],
+                   ["u64", "i65", "u0", "i-1", "U8", "i08", "8", "i", ""]),
+    "field_offset": (["0", "0", "1", "7", "13", "100", "#0", "#1", "#3"], ["#", "#-1", "##1", "#" + MAX, "#" + MIN, "-1", *_EDGE_INTEGERS]),
+    "field_value": (["0", "1", "-1", "3", "15", "-17", "127", "128", "-128", "255", "65536", str(2**62), MAX, MIN], _EDGE_INTEGERS),
     "float": (["1", "-1", "0", "0.5", "0.1", "-2.25", "10"], _EDGE_FLOATS),
     "score": (["0", "1", "1", "2", "3", "-1", "1.5", "0.1", "10"], ["inf", "-inf"] * 5 + _EDGE_FLOATS),
     "glob": (["*", "a*", "?", "[a-c]", "[^a]*", "*b", "1*"], ["", "\\a", "[", "[c-a]", "**?", "nothing"]),
@@ -56,6 +64,22 @@ class Arguments:
 
     def member(self):
         return self.pick(self.members, ["", "z\x00z", "\xff", "01", "1.0", "2.5", MAX, "m" * 70])
+
+    def elements(self):
+        """A sparse HyperLogLog becomes dense at about 1,700."""
+        first, width = self.random.randrange(5000), self.random.randrange(20)
+        return [str(first + i).zfill(width) for i in range(self.random.choice([1, 5, 40, 300, 900, 1600]))]
+
+    def counter(self):
+        """A HyperLogLog with registers that few elements would not give, or a malformed one."""
+        match self.random.randrange(4):
+            case 0:
+                return _DENSE + self.random.randbytes(12288).decode("latin-1")
+            case 1:
+                return _SPARSE + "".join(self.random.choices("\x03\x83\x87\xff", k=4096))
+            case 2:
+                return self.random.choice([_SPARSE, _CACHED]) + "\x80\x80\x00\x84\x81\x4f\xf9" * 4
+        return self.random.choice(_MALFORMED_COUNTERS)
 
     def _lifetime(self, per_second, start):
         ahead = str((start + self.random.randint(1, 10**6) * 100) * per_second)

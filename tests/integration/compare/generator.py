@@ -21,7 +21,7 @@ def is_lexical(call):
 
 def needs_care(call):
     """Something must be done before or after it."""
-    return is_lexical(call) or known_differences.is_random_pick(call)
+    return is_lexical(call) or known_differences.is_random_pick(call) or known_differences.may_write_in_redis_alone(call)
 
 
 class Generator:

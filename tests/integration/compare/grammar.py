@@ -10,11 +10,15 @@ _CONDITION = "[NX | XX | GT | LT | XX GT | XX LT]"
 _LIMIT = "[LIMIT count count]"
 _COMBINE = "counted_keys [WEIGHTS weights] [AGGREGATE (SUM | MIN | MAX)]"
 _SCAN = "key 0 COUNT 1000 [MATCH glob]"
+_FIELD = "field_type field_offset"
+_OVERFLOW = "[OVERFLOW (WRAP | SAT | FAIL)]"
 _SORT = f"(SORT | SORT_RO) key {_LIMIT} [ASC | DESC] [ALPHA | ALPHA]"
 
 # What gives a key some content.
 FILLERS = {
     "string": "SET key value",
+    "bitmap": "BITFIELD key {SET field_type bit field_value}",
+    "hyperloglog": "PFADD key elements",
     "hash": "HSET key {member value} {member value}",
     "list": "RPUSH key {member} {member} {member}",
     "set": "SADD key {member} {member} {member}",
@@ -56,6 +60,20 @@ BY_TYPE = {
         "GETBIT key offset",
         "BITCOUNT key [index index | index index (BYTE | BIT)]",
         "BITPOS key bit [index | index index | index index (BYTE | BIT)]",
+    ],
+    "bitmap": [
+        f"BITFIELD key {{{_OVERFLOW} (GET {_FIELD} | SET {_FIELD} field_value | INCRBY {_FIELD} field_value)}}",
+        f"BITFIELD key {_OVERFLOW} {{(SET | INCRBY) {_FIELD} field_value}}",
+        f"(BITFIELD | BITFIELD_RO) key {_OVERFLOW} {{GET {_FIELD}}} [SET {_FIELD} field_value]",
+        "BITOP (AND | OR | XOR | NOT) key {key}",
+        "GET key",
+    ],
+    "hyperloglog": [
+        "PFADD key [elements | {member}]",
+        "(PFCOUNT | PFMERGE) {key}",
+        "PFCOUNT key",
+        "GET key",
+        "SET key counter",
     ],
     "hash": [
         "(HSET | HMSET) key {member value}",

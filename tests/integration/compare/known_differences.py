@@ -36,6 +36,9 @@ def _is_not_in_redis(call):
 
 @known("A command that would make a value larger than 16 MiB gets `TOOBIG`.")
 def _is_too_big_for_torc_alone(call):
+    if call.name == "BITFIELD":
+        offsets = (call.integer_at(i + 2) or 0 for i, word in enumerate(call.words) if word.upper() in ("SET", "INCRBY"))
+        return any(_VALUE_BYTES_MAX <= offset // 8 < _REDIS_VALUE_BYTES_MAX for offset in offsets)
     per_byte = {"SETRANGE": 1, "SETBIT": 8}.get(call.name)
     return bool(per_byte) and _VALUE_BYTES_MAX <= (call.integer_at(2) or 0) // per_byte < _REDIS_VALUE_BYTES_MAX
 
@@ -55,6 +58,11 @@ def is_time_checked_first(call, wanted, got):
     if call.name != "GETEX" or len(call.words) < 4 or 0 < (call.integer_at(len(call.words) - 1) or 0) < 2**53:
         return False
     return (wanted.is_null() or wanted.is_error(b"WRONGTYPE")) and got.is_error(b"ERR value is not an integer", b"ERR invalid expire time")
+
+
+@known("`PFCOUNT` caches no count in the value, so read-only scripts may call it. A `PFADD` that fails adds nothing.")
+def may_write_in_redis_alone(call):
+    return (call.name == "PFCOUNT" and len(call.words) == 2) or (call.name == "PFADD" and len(call.words) > 5)
 
 
 @known("A score of -0 becomes 0, and `ZSCAN` writes scores as `ZSCORE` does.")

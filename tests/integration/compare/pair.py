@@ -79,7 +79,7 @@ class Pair:
             keys = set(self.keys)
         framing = ("MULTI", "EXEC", "DISCARD", "WATCH", "UNWATCH") if call.name == "EXEC" else ()
         related = [entry for entry in earlier if keys.intersection(entry[1].words) or entry[1].name in framing]
-        lines = [f"    {self._label(at)} {one}  ->  {str(reply)[:100]}" for at, one, reply in related[-_HISTORY_SHOWN:]]
+        lines = [f"    {self._label(at)} {str(one)[:300]}  ->  {str(reply)[:100]}" for at, one, reply in related[-_HISTORY_SHOWN:]]
         lines.append(f"  > {self._label(session)} {call}" + ("" if blamed is call else f", in the reply to {blamed}"))
         lines += [f"  redis {wanted}", f"  torc  {got}"]
         topic = blamed.topic or (f"{blamed.core.name} in a script" if blamed.inner else blamed.name)

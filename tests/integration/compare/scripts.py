@@ -35,7 +35,8 @@ def wrap(random, call, own_keys):
     keys = list(dict.fromkeys(word for word in call.words if word in own_keys))
     start = random.choice(["", "", "redis.setresp(3) "])
     source = f"{start}return redis.{random.choice(['call', 'pcall'])}(unpack(ARGV))"
-    return Call([random.choice(["EVAL"] * 4 + ["EVAL_RO"]), source, str(len(keys)), *keys, *call.words], inner=call)
+    name = "EVAL" if call.name == "PFCOUNT" else random.choice(["EVAL"] * 4 + ["EVAL_RO"])  # a known difference
+    return Call([name, source, str(len(keys)), *keys, *call.words], inner=call)
 
 
 def fixed_calls():

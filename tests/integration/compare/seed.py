@@ -37,7 +37,7 @@ class Seed:
     def __init__(self, random, prefix, redis, generator, pair):
         self.random = random
         self.prefix = prefix
-        self.redis = redis  # for looking at the state, and for mending it after SPOP
+        self.redis = redis  # for looking at the state, and for mending it where torc is known to differ
         self.generator = generator
         self.keys = generator.keys
         self.pair = pair
@@ -79,9 +79,21 @@ class Seed:
         if known_differences.is_random_pick(call.core) and len(call.core.words) > 1:
             self.compare_pick(call)
             return
+        if known_differences.may_write_in_redis_alone(call.core):
+            self.compare_counter(call)
+            return
         if is_lexical(call.core):
             self.level_scores(call.core)
         self.compare([call])
+
+    def compare_counter(self, call):
+        """What Redis alone has written is undone, so that the values stay equal to the byte."""
+        key = call.core.words[1]
+        before = self.redis.ask("GET", key)
+        self.compare([call])
+        _, _, reply = self.pair.history[-1]
+        if (call.core.name == "PFCOUNT" or reply.is_error()) and not before.is_error() and before.value:
+            self.redis.ask("SET", key, before.value.decode("latin-1"), "KEEPTTL")
 
     def level_scores(self, call):
         """A lexical range is defined only where all scores are equal."""
@@ -182,7 +194,7 @@ class Seed:
         """Seldom, since it walks over the keys of all seeds."""
         chance = self.random.random()
         if chance < 0.25:
-            kind = self.random.choice(self.generator.types)
+            kind = self.random.choice([kind if kind in _READ_ALL else "string" for kind in self.generator.types])
             words = ["SCAN", "0", "MATCH", self.prefix + "*", "COUNT", "1000", "TYPE", self.random.choice([kind, kind.upper()])]
             self.pair.compare_scan(self.session, Call(words), 1)
         elif chance < 0.3:
