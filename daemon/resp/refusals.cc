@@ -21,9 +21,7 @@ constexpr auto kGroups = std::to_array<Group>({
     {"is for several databases, and torc has only database 0", " MOVE SWAPDB "},
     {"is for geographic indexes, which torc does not have",
      " GEOADD GEODIST GEOHASH GEOPOS GEORADIUS GEORADIUSBYMEMBER GEOSEARCH GEOSEARCHSTORE "},
-    {"is for HyperLogLogs, which torc does not have", " PFADD PFCOUNT PFMERGE "},
-    {"is not available in this version of torc",
-     " BITFIELD BITFIELD_RO BITOP LCS OBJECT RANDOMKEY "},
+    {"is not available in this version of torc", " LCS OBJECT RANDOMKEY "},
 });
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include "daemon/node/values/outlook.h"
 
 #include "daemon/node/values/step_options.h"
+#include "daemon/node/values/words.h"
 
 namespace torc::node::outlooks {
 namespace {
@@ -23,6 +24,15 @@ Outlook add(const Arguments& arguments) {
   Outlook outlook = arguments.size() > 2 ? of_options(parse_add(arguments)) : Outlook();
   outlook.reveals = true;
   return outlook;
+}
+
+Outlook bitfield(const Arguments& arguments) {
+  constexpr size_t kFewWordsMax = 1024;  // their answers have less than 8 KiB
+  bool writes = false;
+  for (size_t i = 2; i < arguments.size(); ++i)
+    writes |= equals_word(arguments[i], "SET") || equals_word(arguments[i], "INCRBY");
+  return {
+      .only_reads = !writes, .reveals = true, .has_large_reply = arguments.size() > kFewWordsMax};
 }
 
 Outlook brings_value(const Arguments& arguments) {

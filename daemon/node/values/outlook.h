@@ -30,6 +30,7 @@ struct Outlook {
 namespace outlooks {
 
 Outlook add(const Arguments& arguments);
+Outlook bitfield(const Arguments& arguments);
 Outlook brings_value(const Arguments& arguments);  // as its third word
 Outlook del(const Arguments& arguments);
 Outlook exchange(const Arguments& arguments);

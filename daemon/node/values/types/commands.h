@@ -26,9 +26,16 @@ void strlen(Call& call);
 
 // bit_commands.cc
 void bitcount(Call& call);
+void bitfield(Call& call);
+void bitop(Call& call);
 void bitpos(Call& call);
 void getbit(Call& call);
 void setbit(Call& call);
+
+// hyperloglog_commands.cc
+void pfadd(Call& call);
+void pfcount(Call& call);
+void pfmerge(Call& call);
 
 // key_commands.cc
 void copy(Call& call);

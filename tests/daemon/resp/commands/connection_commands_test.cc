@@ -56,7 +56,7 @@ TEST_CASE("connection: commands that torc cannot have are refused with the reaso
   Talk talk;
   CHECK(talk.say({"blpop", "a", "1"}) ==
         "-ERR 'BLPOP' waits for other clients, and torc is no job queue\r\n");
-  for (const std::string name : {"BITFIELD", "LCS"}) {
+  for (const std::string name : {"OBJECT", "LCS"}) {
     CHECK(talk.say({name, "x"}) ==
           "-ERR '" + name + "' is not available in this version of torc\r\n");
   }
