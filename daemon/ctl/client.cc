@@ -300,6 +300,14 @@ std::expected<std::vector<Reply>, std::string> Client::ask_all(
   return replies;
 }
 
+std::expected<void, std::string> Client::select(uint32_t database) {
+  if (database == this->database()) return {};
+  const auto chosen = ask({"SELECT", std::to_string(database)});
+  if (!chosen) return std::unexpected(chosen.error());
+  credentials_.database = database;
+  return {};
+}
+
 bool Client::reconnect() {
   auto next = connect(endpoints_, credentials_);
   if (!next) return false;

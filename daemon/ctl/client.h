@@ -10,6 +10,7 @@
 #include <expected>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,7 +25,7 @@ struct Credentials {
   TlsOptions tls;
   std::string user;                  // empty: the default user
   std::string password;              // empty: logs in nowhere
-  std::optional<uint32_t> database;  // of a Redis, if one was chosen
+  std::optional<uint32_t> database;  // if one was chosen
 };
 
 struct FreeReply {
@@ -59,6 +60,10 @@ class Client {
   // From now on no command goes on to another address.
   void stay() { endpoints_.clear(); }
   const Credentials& credentials() const { return credentials_; }
+
+  // For the commands from now on, also at another address. An error of the server is unchanged.
+  std::expected<void, std::string> select(uint32_t database);
+  uint32_t database() const { return credentials_.database.value_or(0); }
 
   // For each answer from now on, instead of 15 seconds.
   void wait_up_to(int seconds) const { redisSetTimeout(context_.get(), {seconds, 0}); }
@@ -121,6 +126,11 @@ std::expected<Reply, std::string> only(std::expected<std::vector<Reply>, std::st
 
 // The bytes of a string or status answer; of another one, none.
 std::string_view text_of(const redisReply& reply);
+
+// The elements of an array; of another answer, none.
+inline std::span<redisReply* const> parts_of(const redisReply& reply) {
+  return {reply.element, reply.elements};
+}
 
 // Whether this is an error that may be gone a little later. Commands that take long, such as export
 // and restore, then try so often, with this delay.

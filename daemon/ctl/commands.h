@@ -61,20 +61,30 @@ Outcome get(Client& client, const std::string& key, bool json);
 Outcome put(Client& client, const std::string& key, const std::string& value, bool json);
 Outcome del(Client& client, const std::string& key, bool json);
 
-// transfer_commands.cc: all strings and collections as commands on standard output, which `import`
-// and `redis-cli --pipe` read. Of a Redis they are those of the client's database, at all masters
-// of its cluster, and it fails if it leaves out keys that it was not told to.
+// transfer_commands.cc: all keys of a Keyspace as commands on standard output, which `import` and
+// `redis-cli --pipe` read. It fails if it leaves out keys that it was not told to.
 Outcome export_keys(Client& client, bool strings_only);
 // Likewise those of one store, as visit_store() finds them.
 Outcome salvage_keys(const std::string& dir, bool ignores_lead);
 
-// import_command.cc: runs the SET commands of a file, and those of each collection in one
-// transaction. Stops at the first key that is refused.
+// transfer/import_command.cc: stores the keys of a file. Stops at the first one that is refused.
 struct ImportOptions {
   std::string file = "-";      // standard input
   bool skips_refused = false;  // it names them, and goes on
 };
 Outcome import_keys(Client& client, const ImportOptions& options);
+
+// transfer/copy_command.cc: `import --from`, which takes them from a server.
+struct CopyOptions {
+  std::vector<Endpoint> source{};
+  Credentials credentials{};  // for the source
+  bool skips_refused = false;
+  bool is_dry_run = false;
+  bool follows = false;
+  bool deletes = false;   // the target of a follower may have keys
+  bool verifies = false;  // instead of copying, or after following
+};
+Outcome copy_keys(Client& client, const CopyOptions& options);
 
 // backup_commands.cc: has every member copy its store on its own disk, as the backup `name`, or
 // named after the time. When it fails, nothing of it is left. Then deletes all but the newest

@@ -313,6 +313,74 @@ Outcome add_login(const UrlLogin& login, Credentials& credentials) {
   return {};
 }
 
+struct ImportArguments {
+  ImportOptions options;
+  CopyOptions copy;
+  std::string from;
+  std::string password_file;
+};
+
+// The credentials for the cluster never go to the source.
+Outcome find_source(ImportArguments& given) {
+  const auto source = parse_addresses(given.from);
+  if (!source) return std::unexpected(source.error());
+  given.copy.source = source->endpoints;
+  given.copy.skips_refused = given.options.skips_refused;
+  Credentials& credentials = given.copy.credentials;
+  if (!given.password_file.empty()) {
+    const auto password = find_password(given.password_file);
+    if (!password) return std::unexpected(password.error());
+    credentials.password = torc::input::plain_text(*password);
+  }
+  credentials.tls.on = !credentials.tls.authorities.empty() || !credentials.tls.certificate.empty();
+  return add_login(source->login, credentials);
+}
+
+void add_import_command(const AddCommand& command, ImportArguments& given) {
+  CLI::App* sub =
+      command("import", "store keys from a running Redis, from `export`, or from lines of commands",
+              [&given](Client& client) {
+                return given.copy.source.empty() ? import_keys(client, given.options)
+                                                 : copy_keys(client, given.copy);
+              });
+  CLI::Option* file = sub->add_option("FILE", given.options.file, "the commands [standard input]")
+                          ->type_name("PATH");
+  sub->add_flag("--skip-refused", given.options.skips_refused,
+                "name each key that is refused, and go on");
+  CLI::Option* from = sub->add_option(
+      "--from", given.from,
+      "copy a Redis or Redis Cluster: redis[s]://[USER:PASSWORD@]HOST[:PORT][/DATABASE]");
+  from->type_name("URL")->excludes(file);
+  CopyOptions& copy = given.copy;
+  CLI::Option* dry =
+      sub->add_flag("--dry-run", copy.is_dry_run, "only list what cannot be copied")->needs(from);
+  CLI::Option* follow =
+      sub->add_flag("--follow", copy.follows, "then copy what changes, until Ctrl-C")
+          ->needs(from)
+          ->excludes(dry);
+  sub->add_flag("--delete", copy.deletes,
+                "follow into a cluster with keys, and delete those that the source lacks")
+      ->needs(follow);
+  sub->add_flag("--verify", copy.verifies, "only compare both sides; with --follow, at its end")
+      ->needs(from)
+      ->excludes(dry);
+  const auto add_file = [sub, from](const char* name, std::string& path, const char* help) {
+    return sub->add_option(name, path, help)->type_name("FILE")->needs(from);
+  };
+  TlsOptions& tls = copy.credentials.tls;
+  add_file("--from-password-file", given.password_file, "the password for the source");
+  add_file("--from-tls-ca", tls.authorities,
+           "CA certificates to verify the source with [the system's]");
+  CLI::Option* certificate =
+      add_file("--from-tls-cert", tls.certificate, "client certificate for the source");
+  certificate->needs(
+      add_file("--from-tls-key", tls.key, "private key of --from-tls-cert")->needs(certificate));
+  sub->parse_complete_callback([&given, from] {
+    const Outcome found = from->count() == 0 ? Outcome() : find_source(given);
+    if (!found) throw CLI::ValidationError("--from", found.error());
+  });
+}
+
 // Names the first word that is no command or option, and the nearest one that is. CLI11 would only
 // report what is missing in its place. Empty if there is no such word.
 std::string unknown_word(const CLI::App& app) {
@@ -417,22 +485,14 @@ int main(int argc, char** argv) {
   CLI::App* export_command = command(
       "export", "print all keys, also of a Redis, as commands for `import` or `redis-cli --pipe`",
       [&](Client& client) { return export_keys(client, strings_only); });
-  export_command
-      ->add_option("--db", credentials.database,
-                   "export only this database of a Redis [0; fails if others hold keys]")
+  export_command->add_option("--db", credentials.database, "export only this database [all]")
       ->type_name("N")
       ->check(at_least(0));
   export_command->add_flag("--strings-only", strings_only,
                            "export only strings, and skip other types without failing");
 
-  ImportOptions imported;
-  CLI::App* import_command = command(
-      "import", "store keys from the output of `export`, or from commands as redis-cli takes them",
-      [&](Client& client) { return import_keys(client, imported); });
-  import_command->add_option("FILE", imported.file, "the commands [standard input]")
-      ->type_name("PATH");
-  import_command->add_flag("--skip-refused", imported.skips_refused,
-                           "name each command that is refused, and go on");
+  ImportArguments imported;
+  add_import_command(command, imported);
 
   std::string backup_name;
   std::optional<size_t> keep;

@@ -1,0 +1,248 @@
+#include "daemon/ctl/transfer/follower.h"
+
+#include <algorithm>
+#include <csignal>
+#include <thread>
+#include <utility>
+
+#include "daemon/ctl/counted.h"
+#include "daemon/ctl/transfer/change_feed.h"
+#include "daemon/ctl/transfer/comparison.h"
+#include "daemon/ctl/transfer/keyspace.h"
+#include "daemon/ctl/transfer/progress.h"
+
+namespace torc::ctl {
+namespace {
+
+constexpr size_t kChangesAtOnce = 500;
+constexpr std::chrono::milliseconds kIdleWait(100);
+constexpr std::chrono::milliseconds kPollInterval(20);
+
+// While it lives, SIGINT and SIGTERM wait to be asked for, and so interrupt no call. The second one
+// ends the program.
+class StopSignals {
+ public:
+  StopSignals() {
+    sigemptyset(&signals_);
+    sigaddset(&signals_, SIGINT);
+    sigaddset(&signals_, SIGTERM);
+    pthread_sigmask(SIG_BLOCK, &signals_, nullptr);
+  }
+  StopSignals(const StopSignals&) = delete;
+  StopSignals& operator=(const StopSignals&) = delete;
+  ~StopSignals() { pthread_sigmask(SIG_UNBLOCK, &signals_, nullptr); }
+
+  // REQUIRES: `wait` is less than a second.
+  bool comes_within(std::chrono::nanoseconds wait) {
+    const timespec time{.tv_sec = 0, .tv_nsec = wait.count()};
+    if (sigtimedwait(&signals_, nullptr, &time) < 0) return false;
+    pthread_sigmask(SIG_UNBLOCK, &signals_, nullptr);
+    return true;
+  }
+
+ private:
+  sigset_t signals_{};
+};
+
+class Follower {
+ public:
+  Follower(Client& target, KeyWriter& writer, const CopyOptions& options)
+      : target_(target), writer_(writer), options_(options) {}
+
+  Outcome run() {
+    for (bool is_first = true;; is_first = false) {
+      const Outcome followed = follow_once(is_first);
+      feeds_.clear();
+      if (followed && is_done_) return {};
+      if (!followed) {
+        if (is_fatal_ || run_ids_.empty()) return followed;
+        if (++failures_ == kTriesMax) {
+          return std::unexpected("the source is lost: " + followed.error() + kStartAgain);
+        }
+        print_notice("trouble at the source: " + followed.error() + "; copying all keys again");
+        std::this_thread::sleep_for(kRetryDelay);
+      }
+    }
+  }
+
+ private:
+  static constexpr const char* kStartAgain =
+      "; the target is behind: start again with --follow --delete";
+
+  // Over one set of connections. Succeeds when it is done, or when all keys are to be copied again.
+  Outcome follow_once(bool is_first) {
+    if (Outcome written = fatal(writer_.flush()); !written) return written;
+    auto client = Client::connect(options_.source, options_.credentials);
+    if (!client) return std::unexpected("the source: " + client.error());
+    auto source = Keyspace::open(*client, options_.credentials.database);
+    if (!source) return std::unexpected(source.error());
+    if (Outcome listening = listen(*source); !listening) return listening;
+    if (Outcome copied = copy_all(*source); !copied) return copied;
+    if (Outcome deleted = is_first && !options_.deletes ? Outcome() : delete_surplus(*source);
+        !deleted)
+      return deleted;
+    failures_ = 0;
+    print_notice("copied " + counted(copied_, "key") + "; following the changes until Ctrl-C");
+    return copy_changes(*source);
+  }
+
+  Outcome listen(Keyspace& source) {
+    if (!run_ids_.empty() && run_ids_ != source.run_ids()) {
+      return fatal(std::unexpected(
+          std::string("the source has restarted or failed over, and may have lost keys, "
+                      "which the target keeps for now") +
+          kStartAgain));
+    }
+    if (const std::string gaps = source.gaps_text(); !gaps.empty()) {
+      if (!options_.skips_refused) {
+        return fatal(std::unexpected("the copy would not be complete: " + gaps +
+                                     "; --skip-refused accepts that"));
+      }
+      print_notice("the copy is not complete: " + gaps);
+    }
+    for (Client* const client : source.clients()) {
+      auto feed = ChangeFeed::open(*client);
+      if (!feed) return std::unexpected(feed.error());
+      feeds_.push_back(*std::move(feed));
+    }
+    if (Outcome refreshed = source.refresh(); !refreshed) return refreshed;
+    run_ids_ = source.run_ids();
+    return {};
+  }
+
+  Outcome copy_all(Keyspace& source) {
+    copied_ = 0;
+    const Outcome read = source.read_all([&](KeyPiece piece) {
+      if (piece.is_last) progress_.show_bar("copying", ++copied_, source.estimated_keys());
+      return write(std::move(piece));
+    });
+    return read ? fatal(writer_.flush()) : read;
+  }
+
+  Outcome delete_surplus(Keyspace& source) {
+    auto target = Keyspace::open(target_, options_.credentials.database);
+    if (!target) return fatal(std::unexpected(target.error()));
+    return find_surplus(source, *target, [this](Client& client, const WordViews& keys) {
+      for (const std::string_view key : keys) {
+        Outcome deleted =
+            write({.database = client.database(), .key = std::string(key), .type = "none"});
+        if (!deleted) return deleted;
+      }
+      return flush_and_poll();
+    });
+  }
+
+  Outcome copy_changes(Keyspace& source) {
+    StopSignals signals;
+    while (true) {
+      const bool is_last_round = is_stopping_;
+      for (ChangeFeed& feed : feeds_) {
+        if (Outcome known = feed.catch_up(); !known) return known;
+        if (feed.loss().empty()) continue;
+        print_notice(feed.loss() + "; copying all keys again");
+        return {};
+      }
+      // After the changes are known, since one of them may have begun a database.
+      if (Outcome refreshed = source.refresh(); !refreshed) return refreshed;
+      const bool is_idle = changed_keys() == 0;
+      show_lag();
+      for (ChangeFeed& feed : feeds_) {
+        if (Outcome copied = copy_known(source, feed); !copied) return copied;
+      }
+      if (is_last_round) {
+        is_done_ = true;
+        if (!has_unsettled_key_) return {};
+        return fatal(
+            std::unexpected(std::string("a large key was still being written") + kStartAgain));
+      }
+      has_unsettled_key_ = false;
+      is_stopping_ = signals.comes_within(is_idle ? kIdleWait : std::chrono::milliseconds());
+    }
+  }
+
+  // As many keys as the feed has now. It does not tell their databases, so each is read in all.
+  Outcome copy_known(Keyspace& source, ChangeFeed& feed) {
+    const KeySink sink = [this](KeyPiece piece) { return write(std::move(piece)); };
+    for (size_t left = feed.size(); left > 0;) {
+      const Words keys = feed.take(std::min(left, kChangesAtOnce));
+      left -= keys.size();
+      for (const uint32_t database : source.databases()) {
+        Outcome done = feed.server().select(database);
+        if (done) done = source.read(feed.server(), WordViews(keys.begin(), keys.end()), sink);
+        if (!done) return done;
+      }
+      if (Outcome written = flush_and_poll(); !written) return written;
+      if (left > 0) show_lag();
+    }
+    return {};
+  }
+
+  Outcome write(KeyPiece piece) {
+    if (piece.flaw == kKeepsChanging) {  // so the feed names it again
+      has_unsettled_key_ = true;
+      return {};
+    }
+    if (piece.flaw.starts_with("MOVED") || piece.flaw.starts_with("ASK")) {
+      return std::unexpected("slots of the source move: " + piece.flaw);
+    }
+    if (Outcome added = fatal(writer_.add(std::move(piece))); !added) return added;
+    return ChangeFeed::Clock::now() - polled_at_ < kPollInterval ? Outcome() : poll();
+  }
+
+  Outcome flush_and_poll() {
+    const Outcome written = fatal(writer_.flush());
+    return written ? poll() : written;
+  }
+
+  Outcome poll() {
+    for (ChangeFeed& feed : feeds_) {
+      if (Outcome polled = feed.poll(); !polled) return polled;
+    }
+    polled_at_ = ChangeFeed::Clock::now();
+    return {};
+  }
+
+  size_t changed_keys() const {
+    size_t keys = 0;
+    for (const ChangeFeed& feed : feeds_) keys += feed.size();
+    return keys;
+  }
+
+  void show_lag() {
+    if (!progress_.is_due()) return;
+    ChangeFeed::Clock::duration age{};
+    for (const ChangeFeed& feed : feeds_) age = std::max(age, feed.age());
+    const auto age_ms = std::chrono::duration_cast<std::chrono::milliseconds>(age).count();
+    progress_.show(changed_keys() == 0 ? "in sync"
+                                       : "behind by " + counted(changed_keys(), "key") + " and " +
+                                             std::to_string(age_ms) + " ms");
+  }
+
+  // For a failure that new connections to the source do not mend.
+  Outcome fatal(Outcome outcome) {
+    is_fatal_ = is_fatal_ || !outcome;
+    return outcome;
+  }
+
+  Client& target_;
+  KeyWriter& writer_;
+  const CopyOptions& options_;
+  std::vector<ChangeFeed> feeds_;  // one for each master
+  std::set<std::string> run_ids_;  // empty until it has listened once
+  Progress progress_;
+  ChangeFeed::Clock::time_point polled_at_;
+  uint64_t copied_ = 0;
+  int failures_ = 0;  // since all keys were last copied
+  bool has_unsettled_key_ = false;
+  bool is_stopping_ = false;
+  bool is_done_ = false;
+  bool is_fatal_ = false;
+};
+
+}  // namespace
+
+Outcome follow(Client& target, KeyWriter& writer, const CopyOptions& options) {
+  return Follower(target, writer, options).run();
+}
+
+}  // namespace torc::ctl

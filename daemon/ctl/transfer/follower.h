@@ -1,0 +1,16 @@
+// Keeps a target equal to a Redis, for `torc import --follow`. It listens for changes before it
+// copies all keys, and then copies each key again that has changed. Where it may have missed a
+// change, it copies all keys again, and deletes those that the source lacks.
+#pragma once
+
+#include "daemon/ctl/client.h"
+#include "daemon/ctl/commands.h"
+#include "daemon/ctl/transfer/key_writer.h"
+
+namespace torc::ctl {
+
+// Ends well after SIGINT or SIGTERM, once the target has all that the source had then. It fails
+// rather than follow a Redis that has restarted, which may have lost its keys.
+Outcome follow(Client& target, KeyWriter& writer, const CopyOptions& options);
+
+}  // namespace torc::ctl

@@ -1,0 +1,31 @@
+#include <string>
+#include <utility>
+
+#include "daemon/ctl/commands.h"
+#include "daemon/ctl/counted.h"
+#include "daemon/ctl/files.h"
+#include "daemon/ctl/transfer/dump_reader.h"
+#include "daemon/ctl/transfer/import_tally.h"
+#include "daemon/ctl/transfer/key_writer.h"
+
+namespace torc::ctl {
+
+Outcome import_keys(Client& client, const ImportOptions& options) {
+  const auto file = open_input(options.file);
+  if (!file) return std::unexpected(file.error());
+  const std::string name = options.file == "-" ? "standard input" : options.file;
+  ImportTally tally(options.skips_refused ? "skipped" : "");
+  KeyWriter writer(client, tally.report());
+  Outcome read = read_dump(file->get(), client.database(),
+                           [&writer](KeyPiece piece) { return writer.add(std::move(piece)); });
+  if (Outcome sent = writer.flush(); !sent) read = std::move(sent);
+  if (read || tally.stored() > 0) print("imported " + tally.stored_text() + "\n", stderr);
+  if (tally.skipped() > 0) print("skipped " + counted(tally.skipped(), "command") + "\n", stderr);
+  if (!read) return std::unexpected(name + ": " + read.error());
+  if (tally.stored() == 0 && tally.skipped() > 0) {
+    return std::unexpected(name + ": every command was refused");
+  }
+  return {};
+}
+
+}  // namespace torc::ctl

@@ -1,0 +1,37 @@
+// ImportTally: counts the keys that an import has stored, and decides whether a key that is refused
+// ends it. Trouble of the cluster always does. One thread.
+#pragma once
+
+#include <cstddef>
+#include <string>
+
+#include "daemon/ctl/transfer/key_piece.h"
+#include "daemon/ctl/transfer/key_writer.h"
+
+namespace torc::ctl {
+
+class ImportTally {
+ public:
+  // `skip_label` begins the line on standard error for a refused key. Empty: a refusal is an error.
+  explicit ImportTally(std::string skip_label) : skip_label_(std::move(skip_label)) {}
+
+  // The tally must outlive it.
+  KeyWriter::Report report() {
+    return [this](const KeyPiece& last, const std::string& error) { return count(last, error); };
+  }
+
+  size_t stored() const { return keys_ + scripts_; }
+  size_t skipped() const { return skipped_; }
+  // "3 keys and 1 script"
+  std::string stored_text() const;
+
+ private:
+  Outcome count(const KeyPiece& last, const std::string& error);
+
+  const std::string skip_label_;
+  size_t keys_ = 0;
+  size_t scripts_ = 0;
+  size_t skipped_ = 0;
+};
+
+}  // namespace torc::ctl

@@ -1,0 +1,125 @@
+#include "daemon/ctl/transfer/key_piece.h"
+
+#include <algorithm>
+#include <cassert>
+#include <iterator>
+#include <utility>
+
+#include "daemon/ctl/command_reader.h"
+#include "daemon/input/text.h"
+
+namespace torc::ctl {
+namespace {
+
+// So that a piece of empty words also ends, and has fewer commands than a transaction takes.
+constexpr size_t kWordOverheadBytes = 16;
+
+size_t bytes_of_words(std::span<const std::string> words) {
+  size_t bytes = 0;
+  for (const std::string& word : words) bytes += kWordOverheadBytes + word.size();
+  return bytes;
+}
+
+}  // namespace
+
+const CollectionType* collection_type_named(std::string_view name) {
+  for (const CollectionType& type : kCollectionTypes) {
+    if (type.name == name) return &type;
+  }
+  return nullptr;
+}
+
+size_t KeyPiece::bytes() const {
+  size_t sum = 0;
+  for (const Words& command : commands) sum += bytes_of_words(command);
+  return sum;
+}
+
+std::vector<WordViews> KeyPiece::commands_on(std::string_view name) const {
+  assert(is_compound());
+  std::vector<WordViews> views;
+  views.reserve(commands.size());
+  for (const Words& command : commands) {
+    views.emplace_back(command.begin(), command.end())[key_position(command)] = name;
+  }
+  return views;
+}
+
+Outcome PieceCutter::add_elements(std::span<std::string> elements) {
+  const CollectionType* const type = collection_type_named(head_.type);
+  assert(type != nullptr && elements.size() % type->words_per_entry == 0);
+  for (size_t at = 0; at < elements.size(); at += type->words_per_entry) {
+    const std::span<std::string> entry = elements.subspan(at, type->words_per_entry);
+    if (Outcome made = make_room(bytes_of_words(entry)); !made) return made;
+    if (piece_.commands.empty())
+      piece_.commands.push_back({std::string(type->add_command), head_.key});
+    std::ranges::move(entry, std::back_inserter(piece_.commands.back()));
+  }
+  return {};
+}
+
+Outcome PieceCutter::add_command(Words command) {
+  if (Outcome made = make_room(bytes_of_words(command)); !made) return made;
+  piece_.commands.push_back(std::move(command));
+  return {};
+}
+
+Outcome PieceCutter::make_room(size_t bytes) {
+  const bool fits = bytes_ == 0 || bytes_ + bytes <= kPieceBytesMax;
+  bytes_ = fits ? bytes_ + bytes : bytes;
+  if (fits) return {};
+  KeyPiece full = std::exchange(piece_, head_);
+  full.is_last = false;
+  piece_.is_first = false;
+  return sink_(std::move(full));
+}
+
+Outcome PieceCutter::finish(std::optional<long long> expires_at_ms, std::string lack) {
+  piece_.expires_at_ms = expires_at_ms;
+  piece_.lack = std::move(lack);
+  return sink_(std::move(piece_));
+}
+
+Outcome PieceCutter::abandon(std::string flaw) {
+  if (piece_.is_first && flaw.empty()) return {};
+  piece_.commands.clear();
+  piece_.is_abandoned = true;
+  piece_.flaw = std::move(flaw);
+  return sink_(std::move(piece_));
+}
+
+Outcome give_key(KeyPiece head, Words elements, std::optional<long long> expires_at_ms,
+                 const KeySink& sink) {
+  assert(!elements.empty());
+  if (head.is_compound()) {
+    std::string lack = std::exchange(head.lack, {});
+    PieceCutter cutter(std::move(head), sink);
+    if (Outcome added = cutter.add_elements(elements); !added) return added;
+    return cutter.finish(expires_at_ms, std::move(lack));
+  }
+  Words& command =
+      head.commands.emplace_back(Words{head.type == "causal" ? "TORC.SETV" : "SET", head.key});
+  for (std::string& value : elements) {
+    if (command.size() > 2) command.emplace_back("AND");
+    command.push_back(std::move(value));
+  }
+  if (expires_at_ms && head.type == "string") {
+    command.insert(command.end(), {"PXAT", std::to_string(*expires_at_ms)});
+  }
+  return sink(std::move(head));
+}
+
+KeyPiece script_piece(std::string_view script) {
+  return {.type = "script", .commands = {Words{"SCRIPT", "LOAD", std::string(script)}}};
+}
+
+size_t key_position(const Words& command) {
+  return input::lower_case(command.front()) == "xgroup" ? 2 : 1;
+}
+
+std::string key_text(std::string_view key, uint32_t database) {
+  return "key " + quoted_word(key) +
+         (database == 0 ? "" : " of database " + std::to_string(database));
+}
+
+}  // namespace torc::ctl

@@ -1,0 +1,102 @@
+// KeyPiece: a key, or a part of a large one, as the standard commands that store it. Every reader
+// of keys (a server, a dump, a store) gives pieces to a KeySink, and every writer is one. The
+// pieces of a key follow each other, and only the last one says whether the key is whole.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "daemon/ctl/commands.h"
+
+namespace torc::ctl {
+
+using Words = std::vector<std::string>;
+using WordViews = std::vector<std::string_view>;
+
+// A piece is larger only if a single element is.
+constexpr size_t kPieceBytesMax = 1 << 20;
+// A key of several pieces is built under its name with this suffix, and renamed when it is whole.
+constexpr std::string_view kStagingSuffix = ".torc-partial";
+
+struct CollectionType {
+  std::string_view name;  // as TYPE answers
+  std::string_view add_command;
+  size_t words_per_entry;  // 2 for a field and its value, or a score and its member
+};
+
+inline constexpr std::array<CollectionType, 4> kCollectionTypes = {
+    {{"hash", "HSET", 2}, {"set", "SADD", 1}, {"zset", "ZADD", 2}, {"list", "RPUSH", 1}}};
+
+// Null for any other type.
+const CollectionType* collection_type_named(std::string_view name);
+
+struct KeyPiece {
+  uint32_t database = 0;
+  std::string key{};
+  // As TYPE answers, or "script". A piece of the type "none" deletes its key.
+  std::string type{};
+  std::vector<Words> commands{};
+  bool replaces = true;  // false: its elements are added to the key that is there
+  bool is_first = true;
+  bool is_last = true;
+  uint64_t line = 0;  // where the key begins in a dump
+
+  // Of the last piece:
+  std::optional<long long> expires_at_ms{};  // of a collection or stream; a SET has its own PXAT
+  bool is_abandoned = false;                 // the earlier pieces do not count
+  std::string flaw{};                        // why the key cannot be copied; it is abandoned, too
+  std::string lack{};                        // what the copy of the key is without
+
+  // A collection or a stream, which takes several commands.
+  bool is_compound() const { return type == "stream" || collection_type_named(type) != nullptr; }
+  size_t bytes() const;
+  std::string staging_key() const { return key + std::string(kStagingSuffix); }
+  // The commands, with `name` in the place of the key. REQUIRES: is_compound().
+  std::vector<WordViews> commands_on(std::string_view name) const;
+};
+
+using KeySink = std::function<Outcome(KeyPiece)>;
+
+// Cuts one collection or stream into pieces. It ends with finish() or abandon().
+class PieceCutter {
+ public:
+  // `head` has the database, key and type. The sink must outlive the cutter.
+  PieceCutter(KeyPiece head, const KeySink& sink)
+      : head_(head), piece_(std::move(head)), sink_(sink) {}
+
+  // Takes the arguments of the type's add_command out of `elements`. REQUIRES: whole entries.
+  Outcome add_elements(std::span<std::string> elements);
+  // Of a stream.
+  Outcome add_command(Words command);
+
+  Outcome finish(std::optional<long long> expires_at_ms, std::string lack = {});
+  Outcome abandon(std::string flaw = {});
+
+ private:
+  Outcome make_room(size_t bytes);
+
+  const KeyPiece head_;
+  KeyPiece piece_;
+  size_t bytes_ = 0;  // of `piece_`
+  const KeySink& sink_;
+};
+
+// Gives a key that is in memory to the sink. `elements` are its values, or as for add_elements().
+// REQUIRES: `head` has the type "string", "causal" or that of a collection, and there are elements.
+Outcome give_key(KeyPiece head, Words elements, std::optional<long long> expires_at_ms,
+                 const KeySink& sink);
+KeyPiece script_piece(std::string_view script);
+
+// Where a command of a dump has its key.
+size_t key_position(const Words& command);
+// `key "k"`, or `key "k" of database 3`
+std::string key_text(std::string_view key, uint32_t database);
+
+}  // namespace torc::ctl

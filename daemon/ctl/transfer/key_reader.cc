@@ -1,0 +1,387 @@
+#include "daemon/ctl/transfer/key_reader.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "daemon/ctl/counted.h"
+#include "daemon/ctl/transfer/page_size.h"
+
+namespace torc::ctl {
+namespace {
+
+constexpr long long kNoKey = -2;  // says PEXPIRETIME
+// Of one key, which changes each time while it is read.
+constexpr int kReadsMax = 100;
+constexpr int kPagedReadsMax = 3;
+// The keys of a group are in memory together. A larger collection is read in pages.
+constexpr size_t kGroupBytesMax = 8 << 20;
+// Where the server does not tell a size. A daemon answers with up to 16 MiB.
+constexpr size_t kAssumedKeyBytes = kGroupBytesMax / 16;
+constexpr const char* kNotUnderstood = "an answer is not understood";
+
+using KeyState = KeyContent::State;
+
+bool is_unknown_command(const Reply& reply) {
+  return reply->type == REDIS_REPLY_ERROR && text_of(*reply).starts_with("ERR unknown command");
+}
+
+template <typename Predicate>
+std::vector<KeyContent*> keys_where(std::span<KeyContent> contents, Predicate holds) {
+  std::vector<KeyContent*> keys;
+  for (KeyContent& content : contents) {
+    if (holds(content)) keys.push_back(&content);
+  }
+  return keys;
+}
+
+std::vector<std::string_view> command_to_read(std::string_view key, std::string_view type) {
+  if (type == "hash") return {"HGETALL", key};
+  if (type == "set") return {"SMEMBERS", key};
+  if (type == "zset") return {"ZRANGE", key, "0", "-1", "WITHSCORES"};
+  if (type == "list") return {"LRANGE", key, "0", "-1"};
+  return {"GET", key};
+}
+
+void fail_key(KeyContent& content, std::string_view why) {
+  content.state = KeyState::kFailed;
+  content.flaw = why;
+}
+
+void take_error(std::string_view error, KeyContent& content) {
+  if (error.starts_with("WRONGTYPE")) {
+    content.state = KeyState::kOtherType;
+  } else if (error.starts_with("TOOBIG") && collection_type_named(content.type) != nullptr) {
+    content.state = KeyState::kPaged;
+  } else {
+    fail_key(content, error);
+  }
+}
+
+// False if they are no whole entries.
+bool take_elements(const redisReply& array, const CollectionType& type, Words& elements) {
+  if (array.type != REDIS_REPLY_ARRAY || array.elements % type.words_per_entry != 0) return false;
+  // ZRANGE and ZSCAN have the score behind its member, and ZADD before it.
+  const size_t swap = type.name == "zset" ? 1 : 0;
+  for (size_t i = 0; i < array.elements; ++i)
+    elements.emplace_back(text_of(*array.element[i ^ swap]));
+  return true;
+}
+
+void take_value(const redisReply& value, const redisReply& expiry, KeyContent& content) {
+  if (value.type == REDIS_REPLY_ERROR) return take_error(text_of(value), content);
+  if (expiry.type == REDIS_REPLY_ERROR) return take_error(text_of(expiry), content);
+  if (expiry.type != REDIS_REPLY_INTEGER) return fail_key(content, kNotUnderstood);
+  if (const CollectionType* const type = collection_type_named(content.type)) {
+    if (!take_elements(value, *type, content.elements)) return fail_key(content, kNotUnderstood);
+  } else if (value.type != REDIS_REPLY_NIL) {
+    content.elements.emplace_back(text_of(value));
+  }
+  content.expires_at_ms = expiry.integer;
+  const bool is_gone = content.elements.empty() || expiry.integer == kNoKey;
+  content.state = is_gone ? KeyState::kGone : KeyState::kFound;
+}
+
+void take_type(const redisReply& reply, bool strings_only, KeyContent& content) {
+  const std::string type(text_of(reply));
+  content = {.key = content.key, .type = type, .bytes = content.bytes};
+  const bool is_collection = collection_type_named(type) != nullptr;
+  if (reply.type == REDIS_REPLY_ERROR) {
+    fail_key(content, type);
+  } else if (type == "none") {
+    content.state = KeyState::kGone;
+  } else if (strings_only && type != "string") {
+    content.state = KeyState::kOtherType;
+  } else if (type == "stream" || (is_collection && content.bytes > kGroupBytesMax)) {
+    content.state = KeyState::kPaged;
+  } else if (type != "string" && type != "causal" && !is_collection) {
+    fail_key(content, "torc cannot store the type " + type);
+  }
+}
+
+std::string lack_of(const KeyContent& content) {
+  if (!content.flaw.empty()) return "any lifetimes of its fields: " + content.flaw;
+  if (content.expiring_fields == 0) return {};
+  return "the lifetime of " + counted(content.expiring_fields, "field") +
+         ", which torc cannot store";
+}
+
+// `at` is a cursor, or the index in a list.
+Words command_for_page(const KeyContent& content, const std::string& at, size_t count) {
+  const std::string key(content.key);
+  if (content.type == "list")
+    return {"LRANGE", key, at, std::to_string(std::stoull(at) + count - 1)};
+  const char* const scan = content.type == "hash"  ? "HSCAN"
+                           : content.type == "set" ? "SSCAN"
+                                                   : "ZSCAN";
+  return {scan, key, at, "COUNT", std::to_string(count)};
+}
+
+// Takes the elements of an answer to command_for_page(), and returns the next `at`: "0" at the end,
+// and empty if the answer is not understood.
+std::string take_page(const redisReply& page, const std::string& at, size_t count,
+                      KeyContent& content) {
+  const CollectionType& type = *collection_type_named(content.type);
+  content.elements.clear();
+  if (type.name == "list") {
+    if (!take_elements(page, type, content.elements)) return {};
+    return page.elements < count ? "0" : std::to_string(std::stoull(at) + count);
+  }
+  if (page.elements != 2 || !take_elements(*page.element[1], type, content.elements)) return {};
+  return std::string(text_of(*page.element[0]));
+}
+
+}  // namespace
+
+Outcome KeyReader::read(const WordViews& keys, const KeySink& sink) {
+  std::vector<KeyContent> contents;
+  contents.reserve(keys.size());
+  for (const std::string_view key : keys) contents.push_back({key});
+  // Of a daemon each is first read as a string, which then needs no TYPE, and no transaction.
+  if (server_ == Server::kRedis) {
+    const auto any = [](const KeyContent&) { return true; };
+    if (Outcome typed = read_types(keys_where(contents, any)); !typed) return typed;
+  }
+  size_t begin = 0;
+  size_t bytes = 0;
+  for (size_t i = 0; i < contents.size(); ++i) {
+    const KeyContent& content = contents[i];
+    if (content.state == KeyState::kChanged)
+      bytes += content.bytes > 0 ? content.bytes : kAssumedKeyBytes;
+    if (bytes < kGroupBytesMax && i + 1 < contents.size()) continue;
+    if (Outcome done = read_group(std::span(contents).subspan(begin, i + 1 - begin), sink); !done)
+      return done;
+    begin = i + 1;
+    bytes = 0;
+  }
+  return {};
+}
+
+Outcome KeyReader::read_group(std::span<KeyContent> contents, const KeySink& sink) {
+  const auto is_open = [](const KeyContent& one) { return one.state == KeyState::kChanged; };
+  const auto needs_type = [this](const KeyContent& one) {
+    return one.state == KeyState::kOtherType && !strings_only_;
+  };
+  for (int tries = 0; tries < kReadsMax && std::ranges::any_of(contents, is_open); ++tries) {
+    Outcome done = read_contents(keys_where(contents, is_open));
+    if (done) done = read_types(keys_where(contents, needs_type));
+    if (!done) return done;
+  }
+  for (KeyContent* const open : keys_where(contents, is_open)) fail_key(*open, kKeepsChanging);
+  const auto is_hash = [](const KeyContent& one) {
+    return one.state == KeyState::kFound && one.type == "hash";
+  };
+  if (Outcome found = find_field_lifetimes(keys_where(contents, is_hash)); !found) return found;
+  for (KeyContent& content : contents) {
+    if (Outcome given = give(content, sink); !given) return given;
+  }
+  return {};
+}
+
+KeyPiece KeyReader::head_of(const KeyContent& content) const {
+  return {.database = client_.database(), .key = std::string(content.key), .type = content.type};
+}
+
+std::expected<std::optional<long long>, std::string> KeyReader::expiry_of(long long at_ms) {
+  if (at_ms < 0) return std::nullopt;
+  if (server_ == Server::kRedis) return at_ms;
+  const auto by_clocks = lead_.taken_from(at_ms);
+  if (!by_clocks) return std::unexpected(by_clocks.error());
+  return *by_clocks;
+}
+
+Outcome KeyReader::give(KeyContent& content, const KeySink& sink) {
+  if (content.state == KeyState::kPaged) {
+    if (Outcome given = give_paged(content, sink); !given || content.state == KeyState::kPaged)
+      return given;
+  }
+  KeyPiece head = head_of(content);
+  if (content.state == KeyState::kOtherType) {
+    ++left_out_;
+    return {};
+  }
+  if (content.state == KeyState::kFound) {
+    const auto at_ms = expiry_of(content.expires_at_ms);
+    if (!at_ms) return std::unexpected(at_ms.error());
+    head.lack = lack_of(content);
+    return give_key(std::move(head), std::move(content.elements), *at_ms, sink);
+  }
+  head.is_abandoned = content.state == KeyState::kFailed;
+  head.type = head.is_abandoned ? "" : "none";
+  if (head.is_abandoned) head.flaw = content.flaw;
+  return sink(std::move(head));
+}
+
+Outcome KeyReader::give_paged(KeyContent& content, const KeySink& sink) {
+  const std::string key(content.key);
+  for (int tries = 0; tries < kPagedReadsMax; ++tries) {
+    PieceCutter cutter(head_of(content), sink);
+    content.expiring_fields = 0;
+    const auto end = content.type == "stream" ? read_stream(client_, key, cutter)
+                     : content.type == "list" ? read_list(content, cutter)
+                                              : read_pages(content, cutter);
+    if (!end) return std::unexpected(end.error());
+    if (end->error.empty() && !end->has_changed && end->expires_at_ms != kNoKey) {
+      const auto at_ms = expiry_of(end->expires_at_ms);
+      if (!at_ms) return std::unexpected(at_ms.error());
+      return cutter.finish(*at_ms, lack_of(content));
+    }
+    if (Outcome abandoned = cutter.abandon(); !abandoned) return abandoned;
+    if (!end->error.empty()) {
+      fail_key(content,
+               end->error.starts_with("WRONGTYPE") ? kKeepsChanging : std::string_view(end->error));
+      return {};
+    }
+    if (end->expires_at_ms == kNoKey) {
+      content.state = KeyState::kGone;
+      return {};
+    }
+  }
+  fail_key(content, kKeepsChanging);
+  return {};
+}
+
+// A write may shift the elements between two pages. WATCH tells of it; for a user who may not
+// watch, the length does.
+std::expected<PagesEnd, std::string> KeyReader::read_list(KeyContent& content,
+                                                          PieceCutter& cutter) {
+  const WordViews length = {"LLEN", content.key};
+  const auto before = ask_with_retries(client_, {WordViews{"WATCH", content.key}, length});
+  if (!before) return std::unexpected(before.error());
+  auto end = read_pages(content, cutter);
+  if (!end) return end;
+  const auto after =
+      ask_with_retries(client_, {WordViews{"MULTI"}, length, WordViews{"EXEC"}, length});
+  if (!after) return std::unexpected(after.error());
+  end->has_changed |=
+      (*after)[2]->type == REDIS_REPLY_NIL || after->back()->integer != before->back()->integer;
+  return end;
+}
+
+std::expected<PagesEnd, std::string> KeyReader::read_pages(KeyContent& content,
+                                                           PieceCutter& cutter) {
+  PageSize size;
+  bool is_empty = true;
+  for (std::string at = "0";;) {
+    const Words command = command_for_page(content, at, size.count());
+    const auto replies = ask_with_retries(client_, {WordViews(command.begin(), command.end()),
+                                                    WordViews{"PEXPIRETIME", content.key}});
+    if (!replies) return std::unexpected(replies.error());
+    const redisReply& page = *replies->front();
+    if (size.shrinks_for(page)) continue;
+    for (const Reply& reply : *replies) {
+      if (reply->type == REDIS_REPLY_ERROR) return PagesEnd{.error = std::string(text_of(*reply))};
+    }
+    at = take_page(page, at, size.count(), content);
+    if (at.empty()) return PagesEnd{.error = kNotUnderstood};
+    is_empty = is_empty && content.elements.empty();
+    const bool has_fields = content.type == "hash" && !content.elements.empty();
+    Outcome done = has_fields ? find_field_lifetimes({&content}) : Outcome();
+    if (done) done = cutter.add_elements(content.elements);
+    if (!done) return std::unexpected(done.error());
+    if (at == "0")
+      return PagesEnd{.expires_at_ms = replies->back()->integer, .has_changed = is_empty};
+    size.adapt_to(page);
+  }
+}
+
+Outcome KeyReader::read_types(const std::vector<KeyContent*>& keys) {
+  // A daemon refuses an answer that is too large. A Redis would give it.
+  const bool asks_size = server_ == Server::kRedis;
+  Commands commands;
+  for (const KeyContent* const content : keys) {
+    commands.push_back({"TYPE", content->key});
+    if (asks_size) commands.push_back({"MEMORY", "USAGE", content->key, "SAMPLES", "1000"});
+  }
+  const auto replies = ask_with_retries(client_, commands);
+  if (!replies) return std::unexpected(replies.error());
+  auto next = replies->begin();
+  for (KeyContent* const content : keys) {
+    const redisReply& type = **next++;
+    if (asks_size) content->bytes = static_cast<size_t>((*next++)->integer);
+    take_type(type, strings_only_, *content);
+  }
+  return {};
+}
+
+Outcome KeyReader::read_contents(const std::vector<KeyContent*>& keys) {
+  Commands commands;
+  std::vector<size_t> starts = {0};  // of each key's commands, and their end
+  for (const KeyContent* const content : keys) {
+    for (auto& command : commands_for(*content)) commands.push_back(std::move(command));
+    starts.push_back(commands.size());
+  }
+  const auto replies = ask_with_retries(client_, commands);
+  if (!replies) return std::unexpected(replies.error());
+  if (is_unknown_command(replies->front())) {
+    return std::unexpected(std::string(text_of(*replies->front())) +
+                           " (an export needs Redis 7 or later)");
+  }
+  for (size_t i = 0; i < keys.size(); ++i) {
+    take(std::span(*replies).subspan(starts[i], starts[i + 1] - starts[i]), *keys[i]);
+  }
+  return {};
+}
+
+KeyReader::Commands KeyReader::commands_for(const KeyContent& content) const {
+  const std::string_view key = content.key;
+  const std::vector<std::string_view> expiry = {"PEXPIRETIME", key};
+  // MULTI is not among the rights of a reader. But Redis runs the commands of one packet without
+  // a break, so the content is of one moment with one of these expiries, and both must agree.
+  if (server_ == Server::kRedis) return {expiry, command_to_read(key, content.type), expiry};
+  if (content.type == "string") return {{"TORC.GET", key, "WITHEXPIRY"}};
+  if (content.type == "causal") return {{"TORC.GETV", key}};
+  return {{"MULTI"}, command_to_read(key, content.type), expiry, {"EXEC"}};
+}
+
+void KeyReader::take(std::span<const Reply> replies, KeyContent& content) const {
+  // The first error, since EXEC only says that a command before it was refused.
+  for (const Reply& reply : replies) {
+    if (reply->type == REDIS_REPLY_ERROR) return take_error(text_of(*reply), content);
+  }
+  const redisReply& last = *replies.back();
+  content.elements.clear();
+  if (server_ == Server::kRedis) {
+    if (replies.front()->integer == last.integer) take_value(*replies[1], last, content);
+  } else if (content.type == "causal") {
+    for (size_t i = 1; i < last.elements; ++i) {  // behind the context
+      content.elements.emplace_back(text_of(*last.element[i]));
+    }
+    content.state = content.elements.empty() ? KeyState::kGone : KeyState::kFound;
+  } else if (last.elements == 2) {
+    take_value(*last.element[0], *last.element[1], content);
+  } else {
+    fail_key(content, kNotUnderstood);
+  }
+}
+
+Outcome KeyReader::find_field_lifetimes(const std::vector<KeyContent*>& hashes) {
+  if (!may_expire_fields_) return {};
+  std::vector<std::string> counts(hashes.size());
+  Commands commands;
+  for (size_t i = 0; i < hashes.size(); ++i) {
+    const std::vector<std::string>& elements = hashes[i]->elements;
+    counts[i] = std::to_string(elements.size() / 2);
+    commands.push_back({"HPEXPIRETIME", hashes[i]->key, "FIELDS", counts[i]});
+    for (size_t at = 0; at < elements.size(); at += 2) commands.back().emplace_back(elements[at]);
+  }
+  const auto replies = ask_with_retries(client_, commands);
+  if (!replies) return std::unexpected(replies.error());
+  for (size_t i = 0; i < hashes.size(); ++i) {
+    const redisReply& reply = *(*replies)[i];
+    const auto expiring = static_cast<uint64_t>(std::ranges::count_if(
+        parts_of(reply), [](const redisReply* time) { return time->integer >= 0; }));
+    if (is_unknown_command((*replies)[i])) {
+      may_expire_fields_ = false;
+    } else if (reply.type == REDIS_REPLY_ERROR) {
+      hashes[i]->flaw = text_of(reply);
+    }
+    hashes[i]->expiring_fields += expiring;
+  }
+  return {};
+}
+
+bool is_unreadable(std::string_view error) {
+  return error.starts_with("ERR storage failed");
+}
+
+}  // namespace torc::ctl

@@ -1,0 +1,87 @@
+// KeyReader: reads keys from a daemon or a Redis, in pipelines. The content and the expiry of a key
+// are of one moment, unless it is a stream or too large for one answer. Those are read in pages,
+// and have every element that was there all the while. It asks only for reads. One thread.
+#pragma once
+
+#include <cstdint>
+#include <expected>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "daemon/ctl/client.h"
+#include "daemon/ctl/cluster_status.h"
+#include "daemon/ctl/transfer/key_piece.h"
+#include "daemon/ctl/transfer/stream_reader.h"
+
+namespace torc::ctl {
+
+enum class Server { kTorc, kRedis };
+
+// The flaw of a key that has changed each time while it was read.
+constexpr std::string_view kKeepsChanging = "it keeps changing";
+
+struct KeyContent {
+  enum class State {
+    kFound,
+    kGone,       // deleted or expired since the scan
+    kOtherType,  // than it was read as
+    kChanged,    // while it was read
+    kPaged,      // no single answer is to hold it
+    kFailed,
+  };
+
+  std::string_view key;
+  State state = State::kChanged;
+  std::string type = "string";   // as TYPE answers
+  size_t bytes = 0;              // an estimate; 0: unknown
+  Words elements{};              // as for give_key()
+  long long expires_at_ms = -1;  // as PEXPIRETIME answers; negative: never
+  std::string flaw{};            // why it has failed, or why the lifetimes of fields are unknown
+  uint64_t expiring_fields = 0;
+};
+
+class KeyReader {
+ public:
+  KeyReader(Client& client, Server server, bool strings_only = false)
+      : client_(client), server_(server), strings_only_(strings_only), lead_(client) {}
+
+  // Gives these keys of the client's database to the sink, in their order; one that is gone has the
+  // type "none". An error is about the server or the sink, not about a key.
+  Outcome read(const WordViews& keys, const KeySink& sink);
+
+  size_t left_out() const { return left_out_; }         // by `strings_only`
+  uint64_t lead_ms() const { return lead_.used_ms(); }  // what was taken off the expiries
+
+ private:
+  using Commands = std::vector<WordViews>;
+
+  Outcome read_group(std::span<KeyContent> contents, const KeySink& sink);
+  Outcome read_types(const std::vector<KeyContent*>& keys);
+  Outcome read_contents(const std::vector<KeyContent*>& keys);
+  Outcome find_field_lifetimes(const std::vector<KeyContent*>& hashes);
+  Commands commands_for(const KeyContent& content) const;
+  // `replies` are those to commands_for().
+  void take(std::span<const Reply> replies, KeyContent& content) const;
+  Outcome give(KeyContent& content, const KeySink& sink);
+  // Leaves it paged if the sink has got it, and else gone or failed.
+  Outcome give_paged(KeyContent& content, const KeySink& sink);
+  std::expected<PagesEnd, std::string> read_list(KeyContent& content, PieceCutter& cutter);
+  std::expected<PagesEnd, std::string> read_pages(KeyContent& content, PieceCutter& cutter);
+  KeyPiece head_of(const KeyContent& content) const;
+  std::expected<std::optional<long long>, std::string> expiry_of(long long at_ms);
+
+  Client& client_;
+  const Server server_;
+  const bool strings_only_;
+  bool may_expire_fields_ = server_ == Server::kRedis;  // until it says that it cannot
+  ExpiryLead lead_;
+  size_t left_out_ = 0;
+};
+
+// Whether the error says that the disks of a daemon cannot give what was asked for.
+bool is_unreadable(std::string_view error);
+
+}  // namespace torc::ctl

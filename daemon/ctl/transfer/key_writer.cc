@@ -1,0 +1,239 @@
+#include "daemon/ctl/transfer/key_writer.h"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+#include "daemon/ctl/cluster_status.h"
+#include "daemon/input/number.h"
+#include "daemon/input/text.h"
+
+namespace torc::ctl {
+namespace {
+
+constexpr size_t kKeysWrittenAtOnce = 256;
+constexpr size_t kDaemonValueBytesMax = 16 << 20;
+// At a longer command a daemon closes the connection, and so gives no answer that can be skipped.
+constexpr size_t kDaemonCommandBytesMax = 64 << 20;
+
+// The command that is asked about its key before it is sent; empty if none is.
+std::string_view question_before(const KeyPiece& piece) {
+  // With the context, the values replace those that are there, as with SET.
+  if (piece.type == "causal") return "TORC.GETV";
+  // Without a DEL, its PEXPIREAT would also end a key of another type, which refuses the elements.
+  return !piece.replaces && piece.expires_at_ms ? "TYPE" : "";
+}
+
+// The first error among the answers for one key, or inside that of EXEC. Empty if there is none.
+std::string first_error(std::span<const Reply> replies) {
+  for (const Reply& reply : replies) {
+    if (reply->type == REDIS_REPLY_ERROR) return std::string(text_of(*reply));
+    for (const redisReply* const part : parts_of(*reply)) {
+      if (part->type == REDIS_REPLY_ERROR) return std::string(text_of(*part));
+    }
+  }
+  return {};
+}
+
+// Adds the cluster's lead to the time behind PXAT.
+Outcome add_lead_to_set(Words& words, ExpiryLead& lead) {
+  for (size_t i = 4; i < words.size(); ++i) {
+    if (input::lower_case(words[i - 1]) != "pxat") continue;
+    const long long given_ms = input::to_number<long long>(words[i]).value_or(0);
+    if (given_ms <= 0) continue;
+    const auto at_ms = lead.added_to(given_ms);
+    if (!at_ms) return std::unexpected(at_ms.error());
+    words[i] = std::to_string(*at_ms);
+  }
+  return {};
+}
+
+}  // namespace
+
+Outcome KeyWriter::add(KeyPiece piece) {
+  // A staged key ends after its group, and questions are asked before theirs.
+  const auto same = waiting_keys_.find(piece.key);
+  const bool is_out_of_order =
+      same != waiting_keys_.end() && (same->second || !question_before(piece).empty());
+  if (is_out_of_order || (!waiting_.empty() && waiting_.back().piece.database != piece.database)) {
+    if (Outcome sent = flush(); !sent) return sent;
+  }
+  const size_t bytes = piece.bytes();
+  // An error inside EXEC would not undo the DEL, and only a server can judge these.
+  const bool may_fail = piece.type == "stream" || bytes > kPieceBytesMax;
+  const bool is_whole = piece.is_first && piece.is_last;
+  const bool is_staged =
+      piece.is_compound() && piece.replaces && (!is_whole || (may_fail && !piece.is_abandoned));
+  std::string error = piece.is_first ? "" : earlier_error_;
+  if (error.empty()) error = piece.flaw;
+  if (error.empty() && bytes > kDaemonValueBytesMax) error = beyond_limits(piece);
+  // The next piece depends on the outcome of this one, and a flaw may end the import.
+  const bool is_urgent = !piece.is_last || !error.empty();
+  waiting_keys_[piece.key] = is_staged;
+  waiting_.push_back({std::move(piece), is_staged, std::move(error)});
+  bytes_ += bytes;
+  const bool is_full = waiting_.size() >= kKeysWrittenAtOnce || bytes_ >= kPieceBytesMax;
+  return is_urgent || is_full ? flush() : Outcome();
+}
+
+std::string KeyWriter::beyond_limits(const KeyPiece& piece) {
+  if (!is_redis_) is_redis_ = is_redis(client_).value_or(true);
+  if (*is_redis_) return {};
+  for (const Words& command : piece.commands) {
+    const size_t longest = std::ranges::max_element(command, {}, &std::string::size)->size();
+    if (longest > kDaemonValueBytesMax) {
+      return "TOOBIG a value has " + std::to_string(longest) + " bytes, and the limit is " +
+             std::to_string(kDaemonValueBytesMax);
+    }
+  }
+  if (piece.bytes() <= kDaemonCommandBytesMax) return {};
+  return "TOOBIG the command has " + std::to_string(piece.bytes()) + " bytes";
+}
+
+Outcome KeyWriter::flush() {
+  if (waiting_.empty()) return {};
+  std::vector<Write> group = std::exchange(waiting_, {});
+  waiting_keys_.clear();
+  bytes_ = 0;
+  if (const Outcome stored = store(group); !stored) {
+    const uint64_t line = group.front().piece.line;
+    return std::unexpected(stored.error() + "; " +
+                           (line == 0 ? "" : "from line " + std::to_string(line) + " on, ") +
+                           "keys may be missing, and the import can be started again");
+  }
+  earlier_error_ = group.back().error;
+  Outcome outcome;
+  for (const Write& write : group) {
+    const bool is_reported =
+        write.piece.is_last && !(write.piece.is_abandoned && write.piece.flaw.empty());
+    // After a failure, the keys that are stored are still counted.
+    if (!is_reported || (!outcome && !write.error.empty())) continue;
+    if (Outcome reported = report_(write.piece, write.error); outcome)
+      outcome = std::move(reported);
+  }
+  return outcome;
+}
+
+Outcome KeyWriter::store(std::vector<Write>& group) {
+  if (Outcome selected = client_.select(group.front().piece.database); !selected) {
+    if (!selected.error().starts_with("ERR")) return selected;
+    for (Write& write : group) write.error = selected.error();
+    return {};
+  }
+  if (mode_ == Mode::kDryRun) return run(group, &KeyWriter::probe);
+  if (Outcome asked = ask_first(group); !asked) return asked;
+  if (Outcome led = add_lead(group); !led) return led;
+  for (const Step step : {&KeyWriter::fill, &KeyWriter::conclude, &KeyWriter::remove_staged}) {
+    if (Outcome done = run(group, step); !done) return done;
+  }
+  return {};
+}
+
+Outcome KeyWriter::ask_first(std::vector<Write>& group) {
+  std::vector<Write*> asking;
+  std::vector<WordViews> questions;
+  for (Write& write : group) {
+    if (!write.error.empty() || question_before(write.piece).empty()) continue;
+    asking.push_back(&write);
+    questions.push_back({question_before(write.piece), write.piece.key});
+  }
+  const auto answers = client_.ask_all(questions);
+  if (!answers) return std::unexpected(answers.error());
+  for (size_t i = 0; i < asking.size(); ++i) {
+    Write& write = *asking[i];
+    const redisReply& answer = *(*answers)[i];
+    const std::string text(text_of(answer));
+    if (answer.type == REDIS_REPLY_ERROR) {
+      write.error = text;
+    } else if (write.piece.is_compound() && text != "none" && text != write.piece.type) {
+      write.error = "WRONGTYPE the key has the type " + text;
+    } else if (answer.elements > 0) {
+      Words& words = write.piece.commands.front();
+      words.insert(words.begin() + 3, {"CONTEXT", std::string(text_of(*answer.element[0]))});
+    }
+  }
+  return {};
+}
+
+Outcome KeyWriter::add_lead(std::vector<Write>& group) {
+  ExpiryLead lead(client_);
+  for (Write& write : group) {
+    KeyPiece& piece = write.piece;
+    if (!write.error.empty()) continue;
+    if (piece.type == "string") {
+      if (Outcome led = add_lead_to_set(piece.commands.front(), lead); !led) return led;
+    } else if (piece.expires_at_ms && *piece.expires_at_ms > 0) {
+      const auto at_ms = lead.added_to(*piece.expires_at_ms);
+      if (!at_ms) return std::unexpected(at_ms.error());
+      piece.expires_at_ms = *at_ms;
+    }
+  }
+  return {};
+}
+
+Outcome KeyWriter::run(std::vector<Write>& group, Step step) {
+  words_.clear();
+  std::vector<WordViews> commands;
+  std::vector<size_t> starts = {0};  // of each write's commands, and their end
+  for (Write& write : group) {
+    for (WordViews& command : (this->*step)(write)) commands.push_back(std::move(command));
+    starts.push_back(commands.size());
+  }
+  const auto replies = client_.run_all(commands);
+  if (!replies) return std::unexpected(replies.error());
+  for (size_t i = 0; i < group.size(); ++i) {
+    std::string error =
+        first_error(std::span(*replies).subspan(starts[i], starts[i + 1] - starts[i]));
+    const bool is_replaceable = mode_ == Mode::kDryRun && error.starts_with("WRONGTYPE");
+    if (group[i].error.empty() && !is_replaceable) group[i].error = std::move(error);
+  }
+  return {};
+}
+
+// A read tells whether the server takes the key's name, and knows streams.
+std::vector<WordViews> KeyWriter::probe(Write& write) {
+  const KeyPiece& piece = write.piece;
+  if (!write.error.empty() || !piece.is_first || piece.type == "script") return {};
+  return {WordViews{piece.type == "stream" ? "XLEN" : "TYPE", piece.key}};
+}
+
+std::vector<WordViews> KeyWriter::fill(Write& write) {
+  const KeyPiece& piece = write.piece;
+  if (!write.error.empty() || piece.is_abandoned) return {};
+  if (piece.type == "none") return {WordViews{"DEL", piece.key}};
+  if (!piece.is_compound())
+    return {WordViews(piece.commands.front().begin(), piece.commands.front().end())};
+  const std::string_view name =
+      write.is_staged ? keep(piece.staging_key()) : std::string_view(piece.key);
+  std::vector<WordViews> commands = {WordViews{"MULTI"}};
+  if (piece.replaces && piece.is_first) commands.push_back({"DEL", name});
+  for (WordViews& command : piece.commands_on(name)) commands.push_back(std::move(command));
+  if (piece.expires_at_ms && !write.is_staged) {
+    commands.push_back({"PEXPIREAT", name, keep(std::to_string(*piece.expires_at_ms))});
+  }
+  commands.push_back({"EXEC"});
+  return commands;
+}
+
+std::vector<WordViews> KeyWriter::conclude(Write& write) {
+  KeyPiece& piece = write.piece;
+  // Daemons that wrote a causal key at once may have taken it beyond the limits of one write.
+  if (piece.type == "causal" && write.error.starts_with("TOOBIG") && beyond_limits(piece).empty()) {
+    write.error.clear();
+    piece.commands.front().emplace_back("OVERSIZE");
+    return fill(write);
+  }
+  if (!write.is_staged || !piece.is_last || piece.is_abandoned || !write.error.empty()) return {};
+  const WordViews rename = {"RENAME", keep(piece.staging_key()), piece.key};
+  if (!piece.expires_at_ms) return {rename};
+  const WordViews expire = {"PEXPIREAT", piece.key, keep(std::to_string(*piece.expires_at_ms))};
+  return {WordViews{"MULTI"}, rename, expire, WordViews{"EXEC"}};
+}
+
+std::vector<WordViews> KeyWriter::remove_staged(Write& write) {
+  const bool has_failed = write.piece.is_abandoned || !write.error.empty();
+  if (!write.is_staged || !write.piece.is_last || !has_failed) return {};
+  return {WordViews{"DEL", keep(write.piece.staging_key())}};
+}
+
+}  // namespace torc::ctl

@@ -1,0 +1,65 @@
+// KeyWriter: stores pieces at a daemon or a Redis, in pipelines. A key is replaced in one step or
+// not at all: a small one in a transaction, a large one or a stream by building it under its
+// staging key and renaming that. Writing a key again removes what an interrupted writer has staged.
+#pragma once
+
+#include <cstddef>
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "daemon/ctl/client.h"
+#include "daemon/ctl/transfer/key_piece.h"
+
+namespace torc::ctl {
+
+class KeyWriter {
+ public:
+  // Called once for each key, in their order, with its last piece and its flaw or the server's
+  // error; that is empty if the key is stored. Its failure is that of add() or flush().
+  using Report = std::function<Outcome(const KeyPiece& last, const std::string& error)>;
+  // kDryRun writes nothing, and reports what the server is known to refuse.
+  enum class Mode { kWrite, kDryRun };
+
+  KeyWriter(Client& client, Report report, Mode mode = Mode::kWrite)
+      : client_(client), report_(std::move(report)), mode_(mode) {}
+
+  // The piece may wait for others, until flush(). Both leave the client in any database.
+  Outcome add(KeyPiece piece);
+  Outcome flush();
+
+ private:
+  struct Write {
+    KeyPiece piece;
+    bool is_staged = false;
+    std::string error{};
+  };
+  // The commands of one write in one round trip, as views of the write or of `words_`.
+  using Step = std::vector<WordViews> (KeyWriter::*)(Write&);
+
+  std::string beyond_limits(const KeyPiece& piece);
+  Outcome store(std::vector<Write>& group);
+  Outcome add_lead(std::vector<Write>& group);
+  Outcome ask_first(std::vector<Write>& group);
+  Outcome run(std::vector<Write>& group, Step step);
+  std::vector<WordViews> probe(Write& write);
+  std::vector<WordViews> fill(Write& write);
+  std::vector<WordViews> conclude(Write& write);
+  std::vector<WordViews> remove_staged(Write& write);
+  std::string_view keep(std::string word) { return words_.emplace_back(std::move(word)); }
+
+  Client& client_;
+  const Report report_;
+  const Mode mode_;
+  std::vector<Write> waiting_;                // of one database
+  std::map<std::string, bool> waiting_keys_;  // and whether each is staged
+  size_t bytes_ = 0;                          // of those that wait
+  std::string earlier_error_;                 // of the key whose last piece is still to come
+  std::deque<std::string> words_;
+  std::optional<bool> is_redis_;
+};
+
+}  // namespace torc::ctl

@@ -1,0 +1,253 @@
+#include "daemon/ctl/transfer/keyspace.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "daemon/ctl/cluster_status.h"
+#include "daemon/ctl/counted.h"
+#include "daemon/ctl/top_text.h"
+#include "daemon/input/number.h"
+
+namespace torc::ctl {
+namespace {
+
+constexpr std::string_view kScanCount = "500";
+constexpr uint32_t kDaemonDatabases = 16;
+
+std::expected<std::vector<RedisMaster>, std::string> fetch_masters(Client& client) {
+  const auto nodes = client.ask({"CLUSTER", "NODES"});
+  if (!nodes) return std::unexpected("CLUSTER NODES: " + nodes.error());
+  return read_masters(text_of(**nodes));
+}
+
+void add_once(std::vector<std::string>& lines, std::string line) {
+  if (std::ranges::count(lines, line) == 0) lines.push_back(std::move(line));
+}
+
+}  // namespace
+
+std::expected<Keyspace, std::string> Keyspace::open(Client& client,
+                                                    std::optional<uint32_t> database,
+                                                    bool strings_only) {
+  const auto reads_redis = is_redis(client);
+  if (!reads_redis) return std::unexpected(reads_redis.error());
+  Keyspace keyspace;
+  keyspace.chosen_ = database;
+  keyspace.strings_only_ = strings_only;
+  keyspace.databases_ = {database.value_or(0)};
+  const Outcome opened = *reads_redis ? keyspace.open_redis(client) : keyspace.open_torc(client);
+  if (!opened) return std::unexpected(opened.error());
+  return keyspace;
+}
+
+// A daemon only estimates its keys, so each of its databases is scanned.
+Outcome Keyspace::open_torc(Client& client) {
+  clients_ = {&client};
+  if (chosen_) return {};
+  if (Outcome selected = client.select(kDaemonDatabases - 1); !selected) {
+    return selected.error().starts_with("ERR") ? Outcome() : selected;
+  }
+  for (uint32_t database = 1; database < kDaemonDatabases; ++database) databases_.insert(database);
+  return {};
+}
+
+Outcome Keyspace::open_redis(Client& client) {
+  client.stay();  // a cursor means nothing to another Redis
+  server_ = Server::kRedis;
+  const auto info = client.ask({"INFO"});
+  if (info && info_field(text_of(**info), "cluster_enabled") == "1") return open_masters(client);
+  clients_ = {&client};
+  if (!info) {
+    omissions_.gaps.push_back("other databases and masters are unknown without INFO: " +
+                              info.error());
+    return {};
+  }
+  if (info_field(text_of(**info), "master_link_status") == "down") {
+    omissions_.gaps.emplace_back("this Redis is a replica that is cut off from its master");
+  }
+  note_info(text_of(**info));
+  return {};
+}
+
+Outcome Keyspace::open_masters(Client& client) {
+  auto masters = fetch_masters(client);
+  if (!masters) return std::unexpected(masters.error());
+  masters_ = *std::move(masters);
+  RedisSlots served;
+  for (const RedisMaster& master : masters_) {
+    served |= master.slots;
+    if (!master.has_answered) {
+      auto reached = client.connect_to(master.address);
+      if (!reached) return std::unexpected("a master does not answer: " + reached.error());
+      owned_.push_back(std::make_unique<Client>(*std::move(reached)));
+    }
+    clients_.push_back(master.has_answered ? &client : owned_.back().get());
+    const auto info = clients_.back()->ask({"INFO"});
+    if (!info)
+      return std::unexpected("at the master " + master.address.numeric + ": " + info.error());
+    note_info(text_of(**info));
+  }
+  if (!served.all())
+    omissions_.gaps.push_back("no master has " + counted((~served).count(), "slot"));
+  return {};
+}
+
+void Keyspace::note_databases(std::string_view info) {
+  if (chosen_) return;
+  for (const auto& [database, keys] : read_keyspace(info)) databases_.insert(database);
+}
+
+void Keyspace::note_info(std::string_view info) {
+  run_ids_.emplace(info_field(info, "run_id"));
+  note_databases(info);
+  for (const auto& [database, keys] : read_keyspace(info)) {
+    if (databases_.contains(database)) {
+      estimated_keys_ += keys;
+    } else {
+      omissions_.left_out.push_back(counted(keys, "key") + " of database " +
+                                    std::to_string(database));
+    }
+  }
+  if (strings_only_) return;
+  const auto has = [info](std::string_view name) {
+    return !info_field(info, name).empty() && info_field(info, name) != "0";
+  };
+  if (has("number_of_functions")) {
+    add_once(omissions_.gaps, "it lacks the functions of this Redis, which torc cannot run");
+  }
+  // Redis forgets them at each restart, so its clients can send them again.
+  if (has("number_of_cached_scripts")) {
+    add_once(omissions_.left_out, "the cached scripts, which a Redis does not list");
+  }
+}
+
+Outcome Keyspace::scan(const PageVisitor& visit) {
+  for (const uint32_t database : databases_) {
+    for (Client* const client : clients_) {
+      if (Outcome selected = client->select(database); !selected) return selected;
+      if (Outcome scanned = scan_database(*client, visit); !scanned) return scanned;
+    }
+  }
+  const auto moved = moved_slots();
+  if (!moved) return std::unexpected(moved.error());
+  if (!moved->empty()) add_once(omissions_.gaps, *moved);
+  return {};
+}
+
+Outcome Keyspace::scan_database(Client& client, const PageVisitor& visit) {
+  // Redis and users with patterns of keys have only SCAN.
+  std::string_view command = server_ == Server::kRedis ? "SCAN" : "TORC.SCAN";
+  for (std::string cursor = "0";;) {
+    const auto page = only(ask_with_retries(client, {{command, cursor, "COUNT", kScanCount}}));
+    if (!page && page.error().starts_with("NOPERM") && command != "SCAN") {
+      command = "SCAN";
+      continue;
+    }
+    if (!page && is_unreadable(page.error())) {
+      // The high half of a cursor is the partition (node/coordinator/scanner.h).
+      cursor = std::to_string(((input::to_number<uint64_t>(cursor).value_or(0) >> 32) + 1) << 32);
+      ++omissions_.unreadable_partitions;
+      continue;
+    }
+    if (!page) return std::unexpected(page.error());
+    if ((*page)->type != REDIS_REPLY_ARRAY || (*page)->elements != 2) {
+      return std::unexpected("the answer to SCAN is not understood");
+    }
+    cursor = text_of(*(*page)->element[0]);
+    WordViews keys;
+    for (const redisReply* const key : parts_of(*(*page)->element[1]))
+      keys.push_back(text_of(*key));
+    if (Outcome visited = keys.empty() ? Outcome() : visit(client, keys); !visited || cursor == "0")
+      return visited;
+  }
+}
+
+Outcome Keyspace::read(Client& client, const WordViews& keys, const KeySink& sink) {
+  KeyReader reader(client, server_, strings_only_);
+  Outcome done = reader.read(keys, sink);
+  omissions_.other_types += reader.left_out();
+  omissions_.lead_ms = std::max(omissions_.lead_ms, reader.lead_ms());
+  return done;
+}
+
+Outcome Keyspace::read_all(const KeySink& sink) {
+  const KeySink found = [&sink](KeyPiece piece) {
+    return piece.type == "none" ? Outcome() : sink(std::move(piece));
+  };
+  Outcome scanned =
+      scan([&](Client& client, const WordViews& keys) { return read(client, keys, found); });
+  return !scanned || server_ == Server::kRedis || strings_only_ ? scanned : read_scripts(sink);
+}
+
+Outcome Keyspace::read_scripts(const KeySink& sink) {
+  const auto scripts = only(ask_with_retries(*clients_.front(), {WordViews{"SCRIPT", "LIST"}}));
+  if (!scripts) {
+    if (scripts.error().starts_with("NOPERM")) {  // no more this user's than others' keys are
+      omissions_.left_out.push_back("the scripts: " + scripts.error());
+    } else {
+      omissions_.gaps.push_back("it lacks the scripts: " + scripts.error());
+    }
+    return {};
+  }
+  for (const redisReply* const script : parts_of(**scripts)) {
+    if (Outcome given = sink(script_piece(text_of(*script))); !given) return given;
+  }
+  return {};
+}
+
+std::expected<WordViews, std::string> Keyspace::absent(uint32_t database, const WordViews& keys) {
+  std::vector<WordViews> questions;
+  for (const std::string_view key : keys) questions.push_back({"EXISTS", key});
+  WordViews missing;
+  for (Client* const client : clients_) {
+    if (const Outcome selected = client->select(database); !selected) {
+      if (selected.error().starts_with("ERR")) return keys;  // it has no such database
+      return std::unexpected(selected.error());
+    }
+    const auto replies = ask_with_retries(*client, questions);
+    if (!replies) return std::unexpected(replies.error());
+    for (size_t i = 0; i < keys.size(); ++i) {
+      const redisReply& reply = *(*replies)[i];
+      // Only the master of its slot answers for a key.
+      if (reply.type == REDIS_REPLY_ERROR && !text_of(reply).starts_with("MOVED")) {
+        return std::unexpected(key_text(keys[i], database) + ": " + std::string(text_of(reply)));
+      }
+      if (reply.type == REDIS_REPLY_INTEGER && reply.integer == 0) missing.push_back(keys[i]);
+    }
+  }
+  return missing;
+}
+
+Outcome Keyspace::refresh() {
+  for (Client* const client : clients_) {
+    const auto info = only(ask_with_retries(*client, {WordViews{"INFO", "keyspace"}}));
+    if (!info) return std::unexpected(info.error());
+    note_databases(text_of(**info));
+  }
+  const auto moved = moved_slots();
+  if (!moved) return std::unexpected(moved.error());
+  if (!moved->empty()) return std::unexpected(*moved);
+  return {};
+}
+
+std::expected<std::string, std::string> Keyspace::moved_slots() {
+  for (size_t i = 0; i < masters_.size(); ++i) {
+    const auto told = fetch_masters(*clients_[i]);
+    if (!told) return std::unexpected(told.error());
+    if (!has_kept_slots(masters_[i], *told)) {
+      return "slots of the master " + masters_[i].address.numeric +
+             " move or have moved: start again when that is over";
+    }
+  }
+  return std::string();
+}
+
+std::string Keyspace::gaps_text() const {
+  std::string words;
+  for (const std::string& gap : omissions_.gaps) words += (words.empty() ? "" : "; ") + gap;
+  if (omissions_.unreadable_partitions == 0) return words;
+  return words + (words.empty() ? "" : "; ") + "some or all keys of " +
+         counted(omissions_.unreadable_partitions, "partition") + " cannot be read";
+}
+
+}  // namespace torc::ctl
