@@ -68,7 +68,7 @@ torc_library(torc_ctl_placement
                      ctl/redis_layout.cc ctl/ring_check.cc ctl/table.cc ctl/terminal.cc ctl/top_text.cc
              LINK torc_input torc_placement nlohmann_json::nlohmann_json)
 
-torc_library(torc_stored_keys SOURCES ctl/backup/stored_keys.cc LINK torc_storage torc_node_proto nlohmann_json::nlohmann_json)
+torc_library(torc_stored_keys SOURCES ctl/backup/stored_keys.cc LINK torc_storage nlohmann_json::nlohmann_json)
 
 file(GLOB_RECURSE ctl_sources CONFIGURE_DEPENDS ctl/*.cc)
 list(FILTER ctl_sources EXCLUDE REGEX "/(placement_[a-z]+|backup_parts|command_reader|endpoint|files|migration_text|plan_words|redis_layout|ring_check|stored_keys|table|terminal|top_text)\\.cc$")

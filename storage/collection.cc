@@ -18,7 +18,8 @@ namespace {
 static_assert(std::endian::native == std::endian::little, "counts and scores are copied as bytes");
 
 constexpr size_t kCountBytes = sizeof(uint32_t);
-constexpr std::array<std::string_view, 5> kTypeNames = {"string", "hash", "list", "set", "zset"};
+constexpr std::array<std::string_view, 6> kTypeNames = {"string", "hash", "list",
+                                                        "set",    "zset", "stream"};
 
 bool are_distinct(Elements names) {
   std::ranges::sort(names);

@@ -31,7 +31,7 @@ constexpr size_t kFixedBytesMax = kFixedBytesMin + 17;
 // What no writer can have meant; nullptr when the record makes sense.
 const char* nonsense_in(const RecordView& record) {
   if (!record.version) return "no version";
-  if (record.type > ValueType::kSortedSet) return "no known type";
+  if (record.type > ValueType::kStream) return "no known type";
   if (record.tombstone && ((!record.value.empty() && record.lock.empty()) ||
                            record.expiry_ms != 0 || record.is_shed ||
                            record.type != ValueType::kString)) {

@@ -15,7 +15,7 @@
 namespace torc::storage {
 
 // What the bytes of a value are. All but strings are collections (collection.h).
-enum class ValueType : uint8_t { kString, kHash, kList, kSet, kSortedSet };
+enum class ValueType : uint8_t { kString, kHash, kList, kSet, kSortedSet, kStream };
 
 // The bytes it was parsed from must outlive it.
 struct RecordView {

@@ -419,7 +419,7 @@ void Node::Impl::follow_up() {
     scanner_.follow_up();
     repairer_.follow_up();
   } while (take_own_messages() || runtime_.permits.grant() ||
-           coordinator_.serve_requesters() || run_inner_requests());
+           coordinator_.serve_requesters() || transactions_.take_over() || run_inner_requests());
   broker_.follow_up();
   time_desk_.follow_up();
   const NodeMetrics& counted = runtime_.metrics;

@@ -45,9 +45,9 @@ struct RequestHead {
   RoundId round = 0;
   // kRead: a count of the owner's writes, after which the key is to be steady; 0: none.
   // kAsk, kRenew, kRelease, kCheck: the ballot (HLC).
-  // kStore, kIntend, kSettle: it builds on a value that expires then, and is refused if that is past for
-  // ever here; 0: never.
-  // kRepair: the record was read from replicas that were all closed up to here (purge_fence.h).
+  // kStore, kIntend, kSettle: it builds on a value that expires then, and is refused if that is
+  // past for ever here; 0: never. kRepair: the record was read from replicas that were all closed
+  // up to here (purge_fence.h).
   uint64_t time = 0;
   uint32_t key_bytes = 0;
   uint32_t record_bytes = 0;  // that follow; of kRead and kAsk: that the answer may have

@@ -23,7 +23,8 @@ uint64_t bit_of(size_t state) {
 }  // namespace
 
 Glob::Glob(std::string_view pattern)
-    : words_(pattern.size() / kWordBits + 1),
+    : text_(pattern),
+      words_(pattern.size() / kWordBits + 1),
       stars_(words_),
       any_(words_),
       steps_(kCharacters * words_) {

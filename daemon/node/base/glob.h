@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -29,6 +30,7 @@ class Glob {
   bool matches(std::string_view text, uint64_t& steps) const;
   // The most work that this takes for a text of so many bytes, in steps of a few instructions.
   uint64_t steps_for(size_t bytes) const { return uint64_t{bytes} * words_; }
+  const std::string& text() const { return text_; }
   bool operator==(const Glob&) const = default;
 
  private:
@@ -38,6 +40,7 @@ class Glob {
   void add_set(std::string_view& pattern);
   void add_range(size_t first, size_t last);
 
+  std::string text_;
   size_t words_;                 // of 64 states
   size_t last_ = 0;              // the state in which all elements match
   std::vector<uint64_t> stars_;  // the states that may stay

@@ -36,7 +36,9 @@ struct Permits {
       has_granted |= one->grant();
     return has_granted;
   }
-  size_t held() const { return records.held() + pages.held() + repairs.held() + serving.held() + arrivals.held(); }
+  size_t held() const {
+    return records.held() + pages.held() + repairs.held() + serving.held() + arrivals.held();
+  }
 };
 
 }  // namespace torc::node

@@ -117,8 +117,9 @@ struct CausalPutRequest {
 struct AtomicRequest {
   std::string key;
   pb::AtomicCommand command;
-  Level level{};  // a majority at least
+  Level level{};  // a majority at least, but for a single read
   Chain chain{};
+  bool is_single_read = false;  // of a client, outside MULTI and scripts
 
   static constexpr size_t kStepBytes = 256;  // of memory, about, beside its values
 };

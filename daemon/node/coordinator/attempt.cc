@@ -84,8 +84,9 @@ bool Attempt::are_all_blind() const {
 }
 
 bool Attempt::has_enough_owners() {
+  const auto* const atomic = commands_.front().as<AtomicRequest>();
   const bool needs_majority = mode_ == Mode::kWrite || mode_ == Mode::kStore ||
-                              commands_.front().as<AtomicRequest>() || asked() != nullptr;
+                              (atomic != nullptr && !atomic->is_single_read) || asked() != nullptr;
   const auto quorum = round_.quorum_of(level_, needs_majority);
   if (!quorum) {
     fail({ErrorReply::kError, quorum.error()});
@@ -349,7 +350,8 @@ void Attempt::go_on_with_ballot() {
 }
 
 void Attempt::fail(const ErrorReply& error) {
-  if ((!sent_.empty() || mode_ == Mode::kStore) && stage_ == Stage::kStoring && (round_.answered != 0 || round_.full == 0))
+  if ((!sent_.empty() || mode_ == Mode::kStore) && stage_ == Stage::kStoring &&
+      (round_.answered != 0 || round_.full == 0))
     note_missed();
   for (Command& command : std::span(commands_).first(taken_))
     deliver(command, {.reply = failure_of(command, error), .is_steady = true});

@@ -129,8 +129,8 @@ void Attempt::conclude_read() {
   const Quorum majority = round_.majority();
   // Above a majority it is to see what a weak write has left with one owner.
   Copy* held = is_weak || level_.kind != Level::kQuorum
-                         ? &copies_.newest(round_.compared(), runtime_.keeps(Rule::kPreferBytes))
-                         : copies_.held_by(majority);
+                   ? &copies_.newest(round_.compared(), runtime_.keeps(Rule::kPreferBytes))
+                   : copies_.held_by(majority);
   if (held == nullptr || (!is_weak && !majority.is_met_by(held->holders))) {
     if (!hears_others()) go_on_with_ballot();
     return;

@@ -82,8 +82,8 @@ inline Command deletion(std::string key, Level level = {}) {
 // What has come of a command.
 struct Outcome {
   std::optional<Reply> reply{};
-  // Without a reply: it goes on as a write, or back to whoever has sent it.
-  enum class Way : uint8_t { kDone, kNeedsBallot, kReturned } way = Way::kDone;
+  // Without a reply: it goes on as a write or a transaction, or back to whoever has sent it.
+  enum class Way : uint8_t { kDone, kNeedsBallot, kNeedsKeys, kReturned } way = Way::kDone;
   bool is_steady = false;  // as in ReadGroup
 
   bool is_large() const { return reply && std::holds_alternative<LargeReply>(*reply); }

@@ -30,6 +30,8 @@ void CoordinatorContext::pass_on(Command& command, Outcome&& outcome) {
     command.pipeline = command.place = 0;
     return need_ballot.push_back(std::move(command));
   }
+  // The key is still needed for the release.
+  if (outcome.way == Outcome::Way::kNeedsKeys) return need_keys.push_back(command);
   if (command.requester != nullptr)
     return finished.push_back({command.requester, command.place, std::move(outcome)});
   if (outcome.way == Outcome::Way::kReturned) return runtime.reply(command.id, returned(command));

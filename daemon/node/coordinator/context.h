@@ -47,6 +47,7 @@ struct CoordinatorContext {
   size_t transaction_bytes = 0;        // of the records that transactions have read
   std::vector<Command> need_ballot{};  // reads and weak writes that go on as ordinary writes
   std::vector<std::shared_ptr<WriteGroup>> due_groups{};
+  std::vector<Command> need_keys{};  // go on as transactions
   // Both are passed on before the Node's input ends.
   std::vector<Command> begun{};
   std::vector<Finished> finished{};

@@ -28,10 +28,11 @@ Outcome wrong_type(bool is_causal) {
 }
 
 Keyspace keyspace_for(std::span<Key> keys, const RunFacts& facts) {
-  Keyspace keyspace{.keys = keys,
-                    .now_ms = facts.past_ms,
-                    .margin_ms = std::max(facts.begin_ms.value_or(0), facts.past_ms) - facts.past_ms,
-                    .is_hurried = !facts.may_take_long};
+  Keyspace keyspace{
+      .keys = keys,
+      .now_ms = facts.past_ms,
+      .margin_ms = std::max(facts.begin_ms.value_or(0), facts.past_ms) - facts.past_ms,
+      .is_hurried = !facts.may_take_long};
   keyspace.pages = facts.pages;
   keyspace.limits = facts.limits;
   return keyspace;
@@ -121,7 +122,8 @@ bool Draft::write_pages() {
   }
   auto root = facts_.pages->checkpoint(key_, record_.value);
   if (!root) {
-    run_.error = {ErrorReply::kError, "the stored collection is damaged: " + root.error().message()};
+    run_.error = {ErrorReply::kError,
+                  "the stored collection is damaged: " + root.error().message()};
     return false;
   }
   if (*root) record_.value = value_ = **std::move(root);
@@ -297,6 +299,7 @@ Outcome Draft::apply_steps(const pb::AtomicCommand& command) {
   work_ += keyspace.work;
   answer_bytes_ += keyspace.answer_bytes();
   note_needs(keyspace, facts_, run_);
+  if (!keyspace.lacking.empty()) return {.way = Outcome::Way::kNeedsKeys};
   if (reply.outcome.refused_bytes() > 0) return {LargeReply{reply.outcome.refused_bytes()}};
   if (changed.is_written) {
     set(std::move(changed.state));

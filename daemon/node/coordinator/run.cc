@@ -7,7 +7,8 @@
 
 namespace torc::node {
 
-Run run_commands(std::string_view key, std::span<const Command> commands, const Copy& base, const RunFacts& facts) {
+Run run_commands(std::string_view key, std::span<const Command> commands, const Copy& base,
+                 const RunFacts& facts) {
   Run run;
   Draft draft(key, base, facts, run);
   run.outcomes.reserve(commands.size());

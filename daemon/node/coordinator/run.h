@@ -39,13 +39,20 @@ struct RunFacts {
 
 struct Run {
   // What it lacks. Then it is void, and is done again when that is there.
-  enum class Need : uint8_t { kNothing, kValue, kTime, kThread, kPages } need = Need::kNothing;
-  std::vector<Outcome> outcomes{};  // of the first commands; of all unless it may stop early
-  std::string record{};             // to be stored; empty: nothing is
-  bool has_effect = false;          // it must not be run again once the record counts
-  uint64_t alive_until = 0;         // as in RequestHead
-  bool needs_checkpoint = false;    // the record
-  std::string warning{};            // for the log
+  enum class Need : uint8_t {
+    kNothing,
+    kValue,
+    kTime,
+    kThread,
+    kPages,
+    kKeys
+  } need = Need::kNothing;
+  std::vector<Outcome> outcomes{};    // of the first commands; of all unless it may stop early
+  std::string record{};               // to be stored; empty: nothing is
+  bool has_effect = false;            // it must not be run again once the record counts
+  uint64_t alive_until = 0;           // as in RequestHead
+  bool needs_checkpoint = false;      // the record
+  std::string warning{};              // for the log
   std::optional<ErrorReply> error{};  // of all commands; nothing may be stored
 };
 
@@ -55,7 +62,8 @@ inline bool needs_execution(Run::Need need, const PageSet& pages) {
          (need == Run::Need::kNothing && pages.has_changes());
 }
 
-Run run_commands(std::string_view key, std::span<const Command> commands, const Copy& base, const RunFacts& facts);
+Run run_commands(std::string_view key, std::span<const Command> commands, const Copy& base,
+                 const RunFacts& facts);
 
 // What a read of `base` comes to; it takes the record's bytes. REQUIRES: base.is_whole(), unless
 // the value is over or too large for the request.

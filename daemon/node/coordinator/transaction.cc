@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cassert>
+#include <map>
 #include <tuple>
 #include <utility>
 
@@ -19,7 +20,8 @@ constexpr Duration kCommitTimeMin = std::chrono::milliseconds(200);
 // So long clients wait for keys that are not their own.
 constexpr Duration kSharedLockingMax = std::chrono::seconds(1);
 
-// The more keys, the dearer their renewal. Those that wait for a dead one must still have time left.
+// The more keys, the dearer their renewal. Those that wait for a dead one must still have time
+// left.
 Duration lease_for(size_t keys) {
   return std::min<Duration>(kLeaseMax + keys * std::chrono::microseconds(25), 7 * kLeaseMax / 2);
 }
@@ -51,7 +53,8 @@ Transaction::Transaction(CoordinatorContext& context, std::vector<Client> client
     return client.request->keys.size() != parts_.size();
   });
   locking_until_ = deadline_ - kCommitTimeMin;
-  if (end_.is_shared) locking_until_ = std::min(locking_until_, runtime_.now.at + kSharedLockingMax);
+  if (end_.is_shared)
+    locking_until_ = std::min(locking_until_, runtime_.now.at + kSharedLockingMax);
 }
 
 // ---- Through the keys
@@ -81,20 +84,25 @@ void Transaction::begin_part(uint32_t place) {
   const RequestHead check{.time = part.ballot.hlc, .verb = Verb::kCheck};
   switch (step_) {
     case Step::kLook:
-      return send(place,
-                  {.request = AskRequest{std::string(part.key), {}, false, part.needs_value, level()},
-                   .reads = reads_});
+      return send(
+          place,
+          {.request = AskRequest{std::string(part.key), {}, false, part.needs_value, level()},
+           .reads = reads_});
     case Step::kLock:
-      asked_ = place + 1;
+      asked_ = std::max<size_t>(asked_, place + 1);
+      if (part.is_locked) return;
       return send(place, {.request = AskRequest{std::string(part.key), lease_, waits_}});
     case Step::kStore:
       if (key.is_intent) {
         part.is_intended = true;
-        return send_store(place, {.time = key.alive_until, .lease_ms = lease_ms_of(lease_), .verb = Verb::kIntend},
-                          key.record);
+        return send_store(
+            place,
+            {.time = key.alive_until, .lease_ms = lease_ms_of(lease_), .verb = Verb::kIntend},
+            key.record);
       }
       if (!key.record.empty())
-        return send_store(place, {.time = key.alive_until, .verb = Verb::kSettle}, std::move(key.record));
+        return send_store(place, {.time = key.alive_until, .verb = Verb::kSettle},
+                          std::move(key.record));
       // Without intents the moment is that of the last ask.
       if (!has_intents_) send_store(place, check);
       return;
@@ -111,9 +119,10 @@ void Transaction::begin_part(uint32_t place) {
 
 void Transaction::send(uint32_t place, Command&& command, size_t bytes) {
   command.id = clients_.front().id;
-  command.deadline = step_ == Step::kLock      ? locking_until_
-                     : step_ == Step::kResolve ? std::max(deadline_, runtime_.now.at + 2 * kLeaseMax)
-                                               : deadline_;
+  command.deadline = step_ == Step::kLock ? locking_until_
+                     : step_ == Step::kResolve
+                         ? std::max(deadline_, runtime_.now.at + 2 * kLeaseMax)
+                         : deadline_;
   command.place = place;
   command.requester = shared_from_this();
   window_.begin(bytes);
@@ -209,10 +218,35 @@ void Transaction::end_locking() {
   const size_t busy = std::exchange(busy_, SIZE_MAX);
   if (busy != SIZE_MAX) {
     for (size_t place = busy + 1; place < asked_; ++place) forget(place);
+    asked_ = busy;
     waits_ = true;
     return begin(Step::kLock, busy, busy + 1);
   }
   std::exchange(waits_, false) ? begin(Step::kLock, last_, parts_.size()) : run();
+}
+
+// It keeps what it has, so that the next run takes the same way.
+void Transaction::lock_others() {
+  std::map<std::string_view, std::pair<Part, KeyRun>> all;
+  for (size_t i = 0; i < parts_.size(); ++i)
+    all.emplace(parts_[i].key, std::pair(parts_[i], std::move(run_->keys[i])));
+  for (const auto& names : run_->others) {
+    for (const std::string& name : names) all.try_emplace(name, Part{name, true}, KeyRun());
+  }
+  parts_.clear();
+  run_->keys.clear();
+  for (auto& [name, both] : all) {
+    parts_.push_back(both.first);
+    run_->keys.push_back(std::move(both.second));
+  }
+  asked_ = parts_.size();
+  end_.is_shared |= clients_.size() > 1;
+  lease_ = lease_for(parts_.size());
+  if (parts_.size() > TransactionRequest::kKeysMax)
+    fail(ErrorReply{ErrorReply::kTooBig, "the transaction would use more than 100,000 keys"});
+  if (runtime_.now.at >= locking_until_)
+    fail(ErrorReply{ErrorReply::kUnavailable, "nothing has happened: it finds ever more keys"});
+  begin(Step::kLock);
 }
 
 void Transaction::count(Part& part, size_t bytes) {
@@ -242,8 +276,9 @@ void Transaction::renew_later() {
   renewal_ = runtime_.inner.at(runtime_.now.at + lease_ / 3, [this] {
     for (const Part& part : parts_) {
       if (!part.is_locked) continue;
-      context_.tell(part.key,
-                    {.time = part.ballot.hlc, .lease_ms = lease_ms_of(lease_), .verb = Verb::kRenew});
+      context_.tell(
+          part.key,
+          {.time = part.ballot.hlc, .lease_ms = lease_ms_of(lease_), .verb = Verb::kRenew});
     }
     renew_later();
   });
@@ -255,8 +290,7 @@ void Transaction::run() {
   step_ = Step::kRun;
   run_->take_time(context_.expiry.now_ms(), context_.expiry.begin_ms());
   run_->limits = runtime_.config.tree;
-  if (looks_ == 0) {
-    assert(!parts_.empty());
+  if (looks_ == 0 && !parts_.empty()) {
     const Part& first = parts_.front();
     run_->decision =
         storage::decision_key(context_.cluster.view->partition_of(first.key), first.ballot);
@@ -292,7 +326,10 @@ void Transaction::run() {
 
 void Transaction::on_run(Run::Need need) {
   execution_.reset();
-  if (need != Run::Need::kNothing) {
+  if (need == Run::Need::kKeys && looks_ == 0) return lock_others();
+  if (need == Run::Need::kKeys) {
+    fail();
+  } else if (need != Run::Need::kNothing) {
     const char* const why = context_.time.refuses_lifetimes() ? kClocksDifferWords : kNoClocksWords;
     fail(ErrorReply{ErrorReply::kUnavailable, why}, true);
   } else if (run_->error) {

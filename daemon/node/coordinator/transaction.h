@@ -66,6 +66,8 @@ class Transaction final : public Requester {
 
   void end_look();
   void end_locking();
+  // Those that a run has found it needs.
+  void lock_others();
   void count(Part& part, size_t bytes);
   void forget(size_t place);
   void renew_later();

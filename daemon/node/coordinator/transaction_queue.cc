@@ -39,17 +39,32 @@ void TransactionQueue::on_request(RequestId id, TransactionRequest request, Inst
   const bool may_share =
       request.level == Level() && bytes <= kSmallBytesMax && request.keys.size() <= kSharedKeysMax;
   const uint64_t number = ++last_number_;
-  Entry& entry = entries_[number] = {
-      {id, std::make_shared<TransactionRequest>(std::move(request)), deadline},
-      may_share ? Sharing::kAny : Sharing::kNone};
-  if (needs_locks) enter_lines(number, entry);
-  if (entry.lines.empty() && ready_.empty() && running_keys_ < kRunningKeysMax)
-    return start({number});
+  Entry& entry =
+      entries_[number] = {{id, std::make_shared<TransactionRequest>(std::move(request)), deadline},
+                          may_share ? Sharing::kAny : Sharing::kNone};
+  if (needs_locks && !entry.client.request->keys.empty()) enter_lines(number, entry);
+  if (!entry.locks && ready_.empty() && running_keys_ < kRunningKeysMax) return start({number});
   wait(number, entry);
   start_soon();
 }
 
+bool TransactionQueue::take_over() {
+  if (context_.need_keys.empty()) return false;
+  for (Command& command : std::exchange(context_.need_keys, {})) {
+    auto& atomic = std::get<AtomicRequest>(command.request);
+    TransactionRequest::Key key{atomic.key};
+    for (pb::AtomicStep& step : *atomic.command.mutable_steps()) step.set_key(atomic.key);
+    pb::AtomicCommand steps;
+    steps.mutable_steps()->Swap(atomic.command.mutable_steps());
+    steps.set_returned_bytes_max(atomic.command.returned_bytes_max());
+    key.watch = std::move(atomic.command);
+    on_request(command.id, {{std::move(key)}, std::move(steps), atomic.level}, command.deadline);
+  }
+  return true;
+}
+
 void TransactionQueue::enter_lines(uint64_t number, Entry& entry) {
+  entry.locks = true;
   entry.lines.reserve(entry.client.request->keys.size());
   for (const TransactionRequest::Key& key : entry.client.request->keys) {
     Line& line = *entry.lines.emplace_back(&lines_[key.name]);
@@ -137,7 +152,7 @@ void TransactionQueue::start(const Numbers& numbers) {
         running_keys_ -= keys;
         on_end(numbers, end);
       });
-  entry.lines.empty() ? transaction->look() : transaction->lock();
+  entry.locks ? transaction->lock() : transaction->look();
 }
 
 void TransactionQueue::on_end(const Numbers& numbers, const Transaction::End& end) {
@@ -146,15 +161,16 @@ void TransactionQueue::on_end(const Numbers& numbers, const Transaction::End& en
   for (size_t i = 0; i < numbers.size(); ++i) {
     Entry& entry = entries_.at(numbers[i]);
     entry.transaction.reset();
-    has_locked = !entry.lines.empty();
+    has_locked = entry.locks;
     if (i < end.answered) {
       remove(numbers[i]);
     } else if (end.error && !end.is_shared &&
-               (!end.may_pass || ++entry.errors == kErrorsMax || 
+               (!end.may_pass || ++entry.errors == kErrorsMax ||
                 runtime_.now.at >= last_begin_of(entry))) {
       refuse(numbers[i], *end.error);
     } else if (!has_locked) {
-      // The keys have changed too often, so it takes locks, behind those that wait for them.
+      // The keys have changed too often, or it needs more. So it takes locks, behind those that
+      // wait for them.
       auto moved = entries_.extract(numbers[i]);
       moved.key() = ++last_number_;
       Entry& last = entries_.insert(std::move(moved)).position->second;

@@ -26,6 +26,8 @@ class TransactionQueue final : public Part {
 
   // Without a deadline it has the usual time. A large one has more. REQUIRES: the view is set.
   void on_request(RequestId id, TransactionRequest request, Instant deadline);
+  // Takes the commands on one key that have found that they need more. False: there were none.
+  bool take_over();
   void on_deadline(uint64_t cookie) override;
   size_t running() const { return entries_.size(); }
 
@@ -38,7 +40,8 @@ class TransactionQueue final : public Part {
   struct Entry {
     Transaction::Client client;
     Sharing sharing = Sharing::kNone;
-    std::vector<Line*> lines{};  // of its keys; none: it looks without locks
+    bool locks = false;          // else it looks without locks
+    std::vector<Line*> lines{};  // of its keys, if it locks
     bool is_running = false;
     size_t behind = 0;            // in so many lines it is not the first
     Deadlines::Handle timer = 0;  // while it waits

@@ -9,6 +9,8 @@
 namespace torc::node {
 namespace {
 
+using Names = std::set<std::string, std::less<>>;
+
 // The keys of a transaction while its requests change them.
 class Drafts {
  public:
@@ -29,25 +31,32 @@ class Drafts {
   Run::Need need() const { return run_.need; }
   bool has_done_enough() const { return work_ > (facts_.may_take_long ? kWorkMax : kQuickWorkMax); }
 
-  Reply run(const TransactionRequest& request) {
-    size_t elements = 0;
+  Reply run(const TransactionRequest& request, Names& others) {
     places_.clear();
     for (const TransactionRequest::Key& key : request.keys) {
       const size_t place =
-          transaction_.requests.size() == 1
-              ? places_.size()
-              : static_cast<size_t>(std::ranges::lower_bound(keys_, key.name, {}, &Key::name) -
-                                    keys_.begin());
+          request.keys.size() == keys_.size() ? places_.size() : *place_of(key.name);
       places_.push_back(place);
-      const Key& found = keys_[place];
       if (drafts_[place].is_causal() && (key.needs_value || !only_reads(request.command)))
         return ErrorReply{ErrorReply::kWrongType, wrong_type_text(true)};
-      if (key.watch.is_watched() && (found.is_written || !drafts_[place].is_as_watched(key.watch))) {
+      if (key.watch.is_watched() &&
+          (keys_[place].is_written || !drafts_[place].is_as_watched(key.watch))) {
         AtomicReply changed;
         changed.outcome.set_is_changed(true);
         return changed;
       }
-      if (found.state.type != ValueType::kString) elements += found.state.value->size();
+    }
+    for (const std::string& name : others) {
+      const std::optional<size_t> place = place_of(name);
+      if (place && drafts_[*place].is_causal())
+        return ErrorReply{ErrorReply::kWrongType, wrong_type_text(true)};
+      if (place) places_.push_back(*place);
+    }
+    if (!others.empty()) std::ranges::sort(places_);
+    size_t elements = 0;
+    for (const size_t place : places_) {
+      const AtomicState& state = keys_[place].state;
+      if (state.type != ValueType::kString) elements += state.value->size();
     }
     if (!facts_.may_take_long && takes_long(request.command, elements))
       run_.need = Run::Need::kThread;
@@ -60,17 +69,23 @@ class Drafts {
     for (size_t i = 0; i < own_.size(); ++i) keys_[places_[i]] = std::move(own_[i]);
     work_ += keyspace.work;
     note_needs(keyspace, facts_, run_);
+    lacks_keys_ |= !keyspace.lacking.empty();
+    for (const auto& [name, key] : keyspace.lacking) others.insert(name);
     if (outcome.refused_bytes() > 0) return LargeReply{outcome.refused_bytes()};
     return AtomicReply{std::move(outcome)};
   }
 
+  // Only now, so that all requests have named the pages and keys that they lack.
   void finish() {
+    if (facts_.pages->lacks() && run_.need == Run::Need::kNothing) run_.need = Run::Need::kPages;
+    if (lacks_keys_ && run_.need == Run::Need::kNothing) run_.need = Run::Need::kKeys;
     size_t bytes = 0;
     for (size_t i = 0; i < keys_.size() && run_.need == Run::Need::kNothing; ++i) {
       KeyRun& key = transaction_.keys[i];
       key.is_intent = keys_[i].is_written;
-      key.record = key.is_intent ? drafts_[i].intend(std::move(keys_[i].state), transaction_.decision)
-                                 : drafts_[i].finish();
+      key.record = key.is_intent
+                       ? drafts_[i].intend(std::move(keys_[i].state), transaction_.decision)
+                       : drafts_[i].finish();
       key.needs_checkpoint = drafts_[i].needs_checkpoint();
       bytes += key.is_intent ? drafts_[i].value_bytes() : 0;
     }
@@ -81,12 +96,19 @@ class Drafts {
   }
 
  private:
+  std::optional<size_t> place_of(std::string_view name) const {
+    const auto at = std::ranges::lower_bound(keys_, name, {}, &Key::name);
+    if (at == keys_.end() || at->name != name) return std::nullopt;
+    return at - keys_.begin();
+  }
+
   TransactionRun& transaction_;
   const RunFacts& facts_;
   Run run_;
   std::vector<Draft> drafts_;
   std::vector<Key> keys_;
   uint64_t work_ = 0;
+  bool lacks_keys_ = false;
   // Of one request, which sees no other keys.
   std::vector<size_t> places_;
   std::vector<Key> own_;
@@ -100,11 +122,18 @@ ErrorReply too_large_error(const std::string& verb, size_t bytes_max) {
 }
 
 void TransactionRun::take_time(std::optional<uint64_t> now_ms, std::optional<uint64_t> begin_ms) {
-  facts_ = {.past_ms = now_ms.value_or(0), .knows_time = now_ms.has_value(), .begin_ms = begin_ms};
-  for (const KeyRun& key : keys) {
-    facts_.past_ms = std::max(facts_.past_ms, key.facts.past_ms);
-    facts_.knows_time |= key.facts.knows_time;
+  const bool stays = facts_.knows_time && std::ranges::none_of(keys, [this](const KeyRun& key) {
+                       const uint64_t end = key.base.view().expires_at();
+                       return end > facts_.past_ms && end <= key.facts.past_ms;
+                     });
+  if (!stays) {
+    facts_ = {.past_ms = now_ms.value_or(0), .knows_time = now_ms.has_value()};
+    for (const KeyRun& key : keys) {
+      facts_.past_ms = std::max(facts_.past_ms, key.facts.past_ms);
+      facts_.knows_time |= key.facts.knows_time;
+    }
   }
+  facts_.begin_ms = begin_ms;
   // A look has judged each expiry by the time at which it began, and stores no end.
   for (KeyRun& key : keys) {
     if (!key.facts.ballot) continue;
@@ -121,9 +150,10 @@ Run::Need TransactionRun::run(PageSet& pages, bool may_take_long) {
   facts_.limits = limits;
   Drafts drafts(*this, facts_);
   replies.clear();
+  others.resize(requests.size());
   for (const RequestPointer& request : requests) {
     if (drafts.need() != Run::Need::kNothing || drafts.has_done_enough()) break;
-    replies.push_back(drafts.run(*request));
+    replies.push_back(drafts.run(*request, others[replies.size()]));
   }
   drafts.finish();
   return need = drafts.need();

@@ -120,7 +120,8 @@ void Sweeper::run(Command command, Then then) {
   ++running_;
   command.id = runtime_.inner.expect([this, then = std::move(then)](Reply& reply) {
     has_failed_ |= std::holds_alternative<ErrorReply>(reply);
-    if (const auto* const read = std::get_if<GetReply>(&reply); read != nullptr && then) then(*read);
+    if (const auto* const read = std::get_if<GetReply>(&reply); read != nullptr && then)
+      then(*read);
     go_on();
   });
   coordinator_.run(std::move(command));

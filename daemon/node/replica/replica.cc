@@ -128,10 +128,9 @@ void Replica::ask(const Asker& asker, const Entry& entry, uint32_t partition, An
   // Else a coordinator that tries again would pass those that have waited for its release.
   if (std::ranges::find(released_, key) != released_.end()) return wait(key, asker, entry, kNever);
   const bool is_blind = head.wanted == storage::Wanted::kIfTyped;
-  const Promises::Answer answer =
-      promises_.ask(key, {head.time, asker.id}, head.may_retry != 0, now,
-                    now + std::chrono::milliseconds(head.lease_ms), head.holds != 0,
-                    head.gives_way != 0);
+  const Promises::Answer answer = promises_.ask(key, {head.time, asker.id}, head.may_retry != 0,
+                                                now, now + std::chrono::milliseconds(head.lease_ms),
+                                                head.holds != 0, head.gives_way != 0);
   if (answer.verdict == Promises::Answer::kWaits) return wait(key, asker, entry, answer.until);
   if (answer.verdict == Promises::Answer::kHeld) return answers.add(head.round, ReplyHead::kHeld);
   if (answer.verdict == Promises::Answer::kRefused)

@@ -27,11 +27,12 @@ constexpr const char* kNoKeys = "ERR numkeys should be greater than 0";
 struct Caller {
   Protocol protocol = Protocol::kResp2;
   bool may_read = true;
-  uint64_t random = 0;  // the state of next_random()
+  uint64_t random = 0;                   // the state of next_random()
+  const pb::AtomicStep* step = nullptr;  // tells which keys it may use; null: all
 
   static Caller of(const pb::AtomicStep& step) {
-    return {step.is_resp3() ? Protocol::kResp3 : Protocol::kResp2, !step.denies_read(),
-            step.seed()};
+    return {step.is_resp3() ? Protocol::kResp3 : Protocol::kResp2, !step.denies_read(), step.seed(),
+            &step};
   }
 };
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -70,14 +71,18 @@ struct Keyspace {
   storage::TreeLimits limits{};
   // A command has lacked a page, and has failed. What has come of the steps is void.
   bool lacks_pages = false;
+  // Likewise these keys, which stand here as absent ones (other_keys.h).
+  std::map<std::string, Key, std::less<>> lacking{};
 
   size_t answer_bytes() const { return kOutcomeBytesMax - room; }
 
   // Null if it is none of these keys.
-  Key* find(std::string_view name) const {
-    if (keys.size() == 1) return keys.data();
+  Key* find(std::string_view name) {
+    if (keys.size() == 1 && lacking.empty()) return keys.data();
     const auto at = std::ranges::lower_bound(keys, name, {}, &Key::name);
-    return at != keys.end() && at->name == name ? &*at : nullptr;
+    if (at != keys.end() && at->name == name) return &*at;
+    const auto other = lacking.find(name);
+    return other != lacking.end() ? &other->second : nullptr;
   }
 };
 

@@ -83,6 +83,9 @@ pb::AtomicStep& request_step(const CommandKeys& keys, std::string words, bool is
   if (const User* const user = connection.user.get()) {
     step.set_denies_write(!user->may_write);
     step.set_denies_channels(!user->may_use_all());
+    for (const node::Glob& pattern : user->keys) {
+      if (step.denies_channels()) step.add_key_patterns(pattern.text());
+    }
   }
   return step;
 }
@@ -108,6 +111,13 @@ void request_read(const Command& command, const Arguments& arguments, std::strin
                  .caller = {.protocol = connection.protocol, .random = next_seed(connection)}};
 }
 
+// Only the Node has those of a large collection.
+bool may_need_pages(const Command& command) {
+  if (command.group == "keyspace")
+    return command.name.starts_with("SORT") || command.name == "MEMORY";
+  return command.group != "string" && command.group != "bitmap" && command.group != "hyperloglog";
+}
+
 // A blind write, a read of one key, or else one step, however many keys it has.
 void request_command(const Command& command, const Arguments& arguments, node::Level write_level,
                      Connection& connection, Action& action) {
@@ -127,13 +137,18 @@ void request_command(const Command& command, const Arguments& arguments, node::L
 
   action.step = {value_bytes, outlook.replaces, outlook.reveals};
   const bool reads = command.reads() || outlook.only_reads;
-  if (is_alone && reads && keys->only)
+  const bool is_single_read = is_alone && reads && keys->only;
+  if (is_single_read && !may_need_pages(command))
     return request_read(command, arguments, *keys->only, connection, action);
   const bool writes = command.writes() && !reads;
   pb::AtomicStep& step =
       request_step(*keys, node::pack_words(arguments), !writes, write_level, connection, action);
   step.set_wants_value(reads || outlook.has_large_reply);
   step.set_publishes(command.publishes());
+  if (!is_single_read) return;
+  auto& read = std::get<node::AtomicRequest>(action.request);
+  read.level = connection.read_level;
+  read.is_single_read = true;
 }
 
 // The number of keys; without a result the action holds the error.

@@ -9,6 +9,7 @@
 #include "daemon/node/values/lua/compiler.h"
 #include "daemon/node/values/lua/conversions.h"
 #include "daemon/node/values/lua/libraries.h"
+#include "daemon/node/values/other_keys.h"
 #include "daemon/node/values/script_record.h"
 
 namespace torc::node {
@@ -33,7 +34,7 @@ class Run {
       : step_(step),
         keyspace_(keyspace),
         words_(step.value()),
-        caller_{.may_read = !step.denies_read(), .random = step.seed()},
+        caller_{.may_read = !step.denies_read(), .random = step.seed(), .step = &step},
         published_(keyspace.publications.size()),
         sandbox_(snapshot, keyspace.work, keyspace.is_hurried ? kQuickWorkMax : kWorkMax,
                  &caller_.random, this) {}
@@ -193,8 +194,6 @@ class Run {
     answer_.clear();
     refusal_ = take_arguments(state);
     if (refusal_.empty()) refusal_ = run_command({bytes_, spans_});
-    // No script is written to go on after this, since Redis takes any key.
-    if (has_undeclared_key_) sandbox_.end_at_limit(refusal_.c_str());
     sandbox_.charge(bytes_.size() / kBytesPerWork);
     std::string_view resp = answer_;
     refusal_.empty() ? push_reply(state, resp) : push_wrapped(state, "err", refusal_);
@@ -250,10 +249,8 @@ class Run {
       return "NOPERM this user's scripts may publish only to channels that stand in KEYS";
     for (const size_t i : command.keys_in(arguments)) {
       if (is_declared(arguments[i])) continue;
-      has_undeclared_key_ = true;
-      return "ERR the script uses the key '" + escaped(arguments[i], 64) +
-             "', which is not in KEYS: torc's scripts must declare all their keys, and nothing is "
-             "written";
+      std::string error = reach_key(arguments[i], caller_, keyspace_);
+      if (!error.empty()) return error;
     }
     return {};
   }
@@ -264,7 +261,6 @@ class Run {
   Caller caller_;
   const size_t published_;  // before the script
   bool is_read_only_ = false;
-  bool has_undeclared_key_ = false;
   std::vector<std::string_view> declared_;  // by name
   std::optional<std::vector<Key>> before_;  // its first write
   std::string reply_;
