@@ -75,7 +75,7 @@ list(FILTER ctl_sources EXCLUDE REGEX "/(placement_[a-z]+|backup_parts|command_r
 if(ctl_sources)
   add_executable(torc ${ctl_sources} node/base/glob.cc)
   torc_unit_per_folder(torc)
-  target_link_libraries(torc PRIVATE torc_flags torc_ctl_placement torc_password torc_rocks torc_stored_keys torc_toml torc_version
+  target_link_libraries(torc PRIVATE torc_flags torc_ctl_placement torc_password torc_rocks torc_stored_keys torc_node_proto torc_toml torc_version
                                      PkgConfig::HIREDIS OpenSSL::SSL CLI11::CLI11 Threads::Threads
                                      nlohmann_json::nlohmann_json)
 endif()
