@@ -1,5 +1,6 @@
-// hot_path SET|GET|INCR|SETNX|HSET DIR: three daemons in one thread, without sockets and clocks,
-// that serve one client with 16 requests in flight. Does the same work in every run, so that
+// hot_path SET|GET|INCR|SETNX|HSET|MSET|MGET DIR: three daemons in one thread, without sockets and clocks,
+// that serve one client with 16 requests in flight, or with one on 16 keys, which counts as 16.
+// Does the same work in every run, so that
 // valgrind can count its instructions: those below measured(), which prints how many requests it
 // has served. tests/integration/hot_path_test compares them with limits.
 #include <algorithm>
@@ -96,7 +97,7 @@ class Daemon final : public node::Env, private resp::SessionEnv {
         for (auto& result : execute(lane, requests)) node_->on_storage_done(std::move(result), now);
       }
     }
-    return worked;
+    return worked || node_->next_deadline() <= now.at;
   }
   Instant next_deadline() const { return node_->next_deadline(); }
   bool is_settled() const {
@@ -221,16 +222,33 @@ struct Pass {
 };
 
 // The keys come in an order that is not that of their names.
+std::string key_at(size_t i, size_t first = 100'000'000) {
+  return std::to_string(first + i * 7919 % kKeys * 104'729);
+}
+
 Pass pass_of(std::string_view name, const std::vector<std::string>& arguments,
              std::string_view answer, size_t first_key = 100'000'000) {
   Pass pass{std::vector<std::string>(kKeys / kPipeline), {}};
   for (size_t i = 0; i < kKeys; ++i) {
     std::string& batch = pass.batches[i / kPipeline];
     batch += "*" + std::to_string(2 + arguments.size()) + "\r\n" + bulk(name);
-    batch += bulk(std::to_string(first_key + i * 7919 % kKeys * 104'729));
+    batch += bulk(key_at(i, first_key));
     for (const std::string& argument : arguments) batch += bulk(argument);
   }
   for (size_t i = 0; i < kPipeline; ++i) pass.answers += answer;
+  return pass;
+}
+
+// One command for each batch of keys, each of which has these arguments.
+Pass pass_of_several(std::string_view name, const std::vector<std::string>& arguments,
+                     std::string answer) {
+  const std::string head = "*" + std::to_string(1 + kPipeline * (1 + arguments.size())) + "\r\n";
+  Pass pass{std::vector(kKeys / kPipeline, head + bulk(name)), std::move(answer)};
+  for (size_t i = 0; i < kKeys; ++i) {
+    std::string& batch = pass.batches[i / kPipeline];
+    batch += bulk(key_at(i));
+    for (const std::string& argument : arguments) batch += bulk(argument);
+  }
   return pass;
 }
 
@@ -243,6 +261,15 @@ std::vector<Pass> passes_of(std::string_view mode) {
   if (mode == "GET") {
     const Pass get = pass_of("GET", {}, bulk(value));
     return {set, get, get};
+  }
+  if (mode == "MSET") {
+    const Pass mset = pass_of_several("MSET", {value}, "+OK\r\n");
+    return {mset, mset};
+  }
+  if (mode == "MGET") {
+    const std::string values = pass_of("GET", {}, bulk(value)).answers;
+    const Pass mget = pass_of_several("MGET", {}, "*" + std::to_string(kPipeline) + "\r\n" + values);
+    return {set, mget, mget};
   }
   if (mode == "INCR") return {pass_of("INCR", {}, ":1\r\n"), pass_of("INCR", {}, ":2\r\n")};
   if (mode == "SETNX") {  // takes a lock on a new key
@@ -278,7 +305,7 @@ void serve(Cluster& cluster, const Pass& pass) {
 int main(int argc, char** argv) {
   const std::vector<Pass> passes = passes_of(argc == 3 ? argv[1] : "");
   if (passes.empty()) {
-    std::fputs("hot_path SET|GET|INCR|SETNX|HSET DIR\n", stderr);
+    std::fputs("hot_path SET|GET|INCR|SETNX|HSET|MSET|MGET DIR\n", stderr);
     return 2;
   }
   Cluster cluster(argv[2]);

@@ -206,7 +206,8 @@ void Transaction::end_look() {
   look();
 }
 
-void Transaction::lock() {
+void Transaction::lock(std::function<void()> on_locked) {
+  on_locked_ = std::move(on_locked);
   lease_ = lease_for(parts_.size());
   renew_later();
   begin(Step::kLock);
@@ -222,7 +223,16 @@ void Transaction::end_locking() {
     waits_ = true;
     return begin(Step::kLock, busy, busy + 1);
   }
-  std::exchange(waits_, false) ? begin(Step::kLock, last_, parts_.size()) : run();
+  if (std::exchange(waits_, false)) return begin(Step::kLock, last_, parts_.size());
+  if (on_locked_) std::exchange(on_locked_, {})();
+  run();
+}
+
+// Its moment is after the run, so after its request has come.
+void Transaction::join(Client client) {
+  end_.is_shared |= client.request->keys.size() != parts_.size();
+  run_->requests.push_back(client.request);
+  clients_.push_back(std::move(client));
 }
 
 // It keeps what it has, so that the next run takes the same way.

@@ -37,7 +37,10 @@ class Transaction final : public Requester {
   // One of the two. `on_end` follows once, and may do so at once.
   // Reads the keys without locks. REQUIRES: the requests write and watch nothing.
   void look();
-  void lock();
+  // `on_locked` is called before the run, and may have more clients join.
+  void lock(std::function<void()> on_locked);
+  // REQUIRES: it has their keys, and their level.
+  void join(Client client);
 
   void on_outcome(uint32_t place, Outcome& outcome) override;
   void on_grant(uint32_t place, Grant& grant) override;
@@ -87,8 +90,9 @@ class Transaction final : public Requester {
 
   CoordinatorContext& context_;
   Runtime& runtime_;
-  const std::vector<Client> clients_;
+  std::vector<Client> clients_;
   const Instant deadline_;
+  std::function<void()> on_locked_;
   std::function<void(const End&)> on_end_;
   std::vector<Part> parts_;  // by key
   std::shared_ptr<TransactionRun> run_;

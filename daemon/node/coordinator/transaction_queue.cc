@@ -43,7 +43,7 @@ void TransactionQueue::on_request(RequestId id, TransactionRequest request, Inst
       entries_[number] = {{id, std::make_shared<TransactionRequest>(std::move(request)), deadline},
                           may_share ? Sharing::kAny : Sharing::kNone};
   if (needs_locks && !entry.client.request->keys.empty()) enter_lines(number, entry);
-  if (!entry.locks && ready_.empty() && running_keys_ < kRunningKeysMax) return start({number});
+  if (!entry.locks && ready_.empty() && running_keys_ < kRunningKeysMax) return start(number);
   wait(number, entry);
   start_soon();
 }
@@ -95,64 +95,72 @@ void TransactionQueue::on_deadline(uint64_t cookie) {
   // Not those that end at once, and are ready again.
   for (size_t left = ready_.size(); left > 0 && !ready_.empty() && running_keys_ < kRunningKeysMax;
        --left) {
-    start(gather(*ready_.begin()));
+    start(*ready_.begin());
   }
 }
 
-TransactionQueue::Numbers TransactionQueue::gather(uint64_t first) const {
-  Numbers numbers{first};
-  auto at = entries_.find(first);
-  const Sharing sharing = at->second.sharing;
-  size_t keys = at->second.lines.size();
-  if (sharing == Sharing::kNone || keys == 0) return numbers;
-  // A slow script is to hold up only its own keys.
-  bool with_script = has_script(at->second.client.request->command);
-  bool with_strangers = false;
-  for (size_t looks = 0; ++at != entries_.end() && looks < kSharedMax; ++looks) {
+void TransactionQueue::gather(Batch& batch, size_t keys_max) const {
+  Numbers& numbers = batch.numbers;
+  const Sharing sharing = entries_.at(numbers.front()).sharing;
+  if (sharing == Sharing::kNone || batch.keys == 0) return;
+  auto at = entries_.find(numbers.back());
+  for (size_t looks = numbers.size(); ++at != entries_.end() && looks < kSharedMax; ++looks) {
     const auto& [number, entry] = *at;
     if (entry.sharing == Sharing::kNone || entry.lines.empty() || entry.is_running) continue;
     const size_t new_keys = entry.lines.size() - entry.behind;
+    if (batch.keys + new_keys > keys_max) continue;
     const auto follows_these = [&, own = number](const Line* line) {
       const auto place = std::ranges::lower_bound(*line, own);
       return place == line->begin() || std::ranges::binary_search(numbers, *std::prev(place));
     };
-    const bool is_alike = new_keys == 0 && entry.lines.size() == keys;
-    const bool is_stranger = with_strangers || entry.behind == 0;
-    const bool is_script = with_script || has_script(entry.client.request->command);
-    if (keys + new_keys > kSharedKeysMax || (is_stranger && is_script) ||
+    const bool is_alike = new_keys == 0 && entry.lines.size() == batch.keys;
+    const bool is_stranger = batch.with_strangers || entry.behind == 0;
+    const bool is_script = batch.with_script || has_script(entry.client.request->command);
+    // A slow script is to hold up only its own keys.
+    if ((is_stranger && is_script) ||
         (!is_alike && std::min(sharing, entry.sharing) == Sharing::kSameKeys) ||
         (entry.behind > 0 && !std::ranges::all_of(entry.lines, follows_these))) {
       continue;
     }
-    with_strangers = is_stranger;
-    with_script = is_script;
-    keys += new_keys;
+    batch.with_strangers = is_stranger;
+    batch.with_script = is_script;
+    batch.keys += new_keys;
     numbers.push_back(number);
   }
-  return numbers;
 }
 
-void TransactionQueue::start(const Numbers& numbers) {
+void TransactionQueue::start(uint64_t first) {
+  Entry& entry = entries_.at(first);
+  const TransactionRequest& request = *entry.client.request;
+  const auto batch =
+      std::make_shared<Batch>(Numbers{first}, request.keys.size(), has_script(request.command));
+  if (entry.locks) gather(*batch, kSharedKeysMax);
   std::vector<Transaction::Client> clients;
-  clients.reserve(numbers.size());
-  for (const uint64_t number : numbers) {
-    Entry& entry = entries_.at(number);
-    entry.is_running = true;
-    runtime_.deadlines.cancel(std::exchange(entry.timer, 0));
-    ready_.erase(number);
-    clients.push_back(entry.client);
-  }
-  Entry& entry = entries_.at(numbers.front());
-  const size_t keys = numbers.size() > 1
-                          ? kSharedKeysMax
-                          : std::min(entry.client.request->keys.size(), Window::kCommandsMax);
+  clients.reserve(batch->numbers.size());
+  for (const uint64_t number : batch->numbers) clients.push_back(take(number));
+  const size_t keys = std::min(batch->keys, Window::kCommandsMax);
   running_keys_ += keys;
   const auto transaction = entry.transaction = std::make_shared<Transaction>(
-      context_, std::move(clients), [this, numbers, keys](const Transaction::End& end) {
+      context_, std::move(clients), [this, batch, keys](const Transaction::End& end) {
         running_keys_ -= keys;
-        on_end(numbers, end);
+        on_end(batch->numbers, end);
       });
-  entry.locks ? transaction->lock() : transaction->look();
+  if (!entry.locks) return transaction->look();
+  // Those that have come while it has waited for its keys.
+  transaction->lock([this, batch, &entry] {
+    const size_t before = batch->numbers.size();
+    gather(*batch, batch->keys);
+    for (const uint64_t number : std::span(batch->numbers).subspan(before))
+      entry.transaction->join(take(number));
+  });
+}
+
+Transaction::Client TransactionQueue::take(uint64_t number) {
+  Entry& entry = entries_.at(number);
+  entry.is_running = true;
+  runtime_.deadlines.cancel(std::exchange(entry.timer, 0));
+  ready_.erase(number);
+  return entry.client;
 }
 
 void TransactionQueue::on_end(const Numbers& numbers, const Transaction::End& end) {

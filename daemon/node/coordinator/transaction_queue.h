@@ -37,6 +37,13 @@ class TransactionQueue final : public Part {
   enum class Sharing : uint8_t { kNone, kSameKeys, kAny };
   // The numbers of those that want a key, ascending.
   using Line = std::vector<uint64_t>;
+  // Those that run together.
+  struct Batch {
+    Numbers numbers;
+    size_t keys = 0;
+    bool with_script = false;
+    bool with_strangers = false;  // some have no key in common
+  };
   struct Entry {
     Transaction::Client client;
     Sharing sharing = Sharing::kNone;
@@ -52,9 +59,10 @@ class TransactionQueue final : public Part {
   void enter_lines(uint64_t number, Entry& entry);
   void wait(uint64_t number, Entry& entry);
   void start_soon(Duration delay = {});
-  // That one, and later ones that wait for nothing but these.
-  Numbers gather(uint64_t first) const;
-  void start(const Numbers& numbers);
+  // Adds later ones that wait for nothing but these, up to so many keys in all.
+  void gather(Batch& batch, size_t keys_max) const;
+  void start(uint64_t first);
+  Transaction::Client take(uint64_t number);
   void on_end(const Numbers& numbers, const Transaction::End& end);
   Instant last_begin_of(const Entry& entry) const;
   void refuse(uint64_t number, const ErrorReply& error);
