@@ -39,6 +39,13 @@ bool is_decision_key(std::string_view key) {
   return is_placed(key, kDecisionKind);
 }
 
+Version ballot_of_decision(std::string_view key) {
+  assert(is_decision_key(key));
+  FixedReader reader = behind_kind(key);
+  reader.take<uint32_t>();
+  return reader.take<Version>();
+}
+
 std::string page_key(const Generation& generation, uint64_t number) {
   std::string key = begin_placed(kPageKind, generation.partition, generation.key.size());
   append_fixed(key, generation.id);

@@ -19,6 +19,8 @@ constexpr size_t kPlacedKeyBytes = 64;
 
 std::string decision_key(uint32_t partition, const Version& ballot);
 bool is_decision_key(std::string_view key);
+// REQUIRES: is_decision_key(key).
+Version ballot_of_decision(std::string_view key);
 
 // All pages that one value of a key has had, since it was made or last replaced as a whole.
 struct Generation {

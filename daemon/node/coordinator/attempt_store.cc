@@ -189,7 +189,13 @@ void Attempt::store_given() {
   if (record_.empty()) record_ = std::move(request.record);
   unsent_.assign(1, {PutReply()});
   outcomes_ = &unsent_;
-  begin_storing(request.head.verb, request.head.time, round_.reachable(), request.head.lease_ms);
+  const RequestHead& head = request.head;
+  if (head.verb != Verb::kIntend) return begin_storing(head.verb, head.time, round_.reachable());
+  // The others get the resolved record, and the intent only if one of these is late.
+  const ReplicaSet first = round_.fastest(quorum_);
+  begin_storing(head.verb, head.time, first, head.lease_ms);
+  wake_after(std::clamp(2 * usual(&Link::store_limit, first), kRetrySoon / 4, kResendAfter) +
+             carrying_time(record_.size()));
 }
 
 void Attempt::begin_storing(Verb verb, uint64_t time, ReplicaSet owners, uint16_t lease_ms) {
@@ -221,6 +227,8 @@ void Attempt::advance_storing() {
   }
   // It may have been purged since it was read.
   if (store_.verb == Verb::kRepair && round_.refused != 0) return go_on_with_ballot();
+  if (store_.verb == Verb::kIntend && !quorum_.is_met_by(round_.answered | round_.awaited()))
+    store(round_.unasked());
   if (leaves_to_stand_ins() || quorum_.is_met_by(round_.possible())) return;
   if (round_.refused != 0 && quorum_.is_met_by(round_.reachable() & ~round_.failed)) return retry();
   if (round_.failed == 0 || round_.awaited() != 0) return;
@@ -264,7 +272,7 @@ bool Attempt::leaves_to_stand_ins() {
 }
 
 void Attempt::note_missed() {
-  if (store_.verb == Verb::kCheck) return;
+  if (store_.verb == Verb::kCheck || store_.verb == Verb::kIntend) return;
   // One that has promised a higher ballot gets that record.
   const ReplicaSet open = round_.all() & ~round_.answered;
   const ReplicaSet hopeful =

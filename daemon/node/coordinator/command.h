@@ -32,8 +32,8 @@ struct Command {
   bool is_answered = false;  // with a timeout; it stays, since a store of it may yet count
   uint32_t pipeline = 0;     // a number; 0: none
   uint32_t place = 0;        // in that, or among the commands of its requester
-  // Of a PutRequest that commits a transaction with this ballot: if the key may have been written
-  // since, nothing happens, and the answer is that it existed.
+  // Of a PutRequest that commits a transaction whose store under this ballot was refused. If it is
+  // aborted, nothing happens, and the answer is that the key existed.
   uint64_t commits = 0;
   std::shared_ptr<ReadGroup> reads{};
   std::shared_ptr<Requester> requester{};  // gets the outcome; null: `id` gets the reply

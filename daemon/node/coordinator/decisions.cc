@@ -24,6 +24,8 @@ void Decisions::settle(const std::string& key, std::function<void(const ErrorRep
   auto& waiters = waiting_[key];
   waiters.push_back(std::move(then));
   if (waiters.size() > 1) return;
+  // Its commit needs no promise.
+  if (storage::is_decision_key(key)) runtime_.observe(storage::ballot_of_decision(key).hlc);
   Command fence = settling(key, runtime_.keeps(Rule::kAbortIsWritten) ? Command::Settling::kFence
                                                                       : Command::Settling::kAgreed);
   fence.id = runtime_.inner.expect([this, key](Reply& reply) {

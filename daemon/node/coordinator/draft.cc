@@ -81,8 +81,12 @@ Outcome Draft::run(const Command& command) {
   if (const auto* const causal = command.as<CausalPutRequest>()) return put(*causal);
   if (is_causal_) return wrong_type(true);
   if (const auto* const atomic = command.as<AtomicRequest>()) return apply_steps(atomic->command);
-  if (command.commits != 0 && (base_.bytes != 0 || log_.forgotten >= command.commits))
-    return {PutReply{.existed = true}};
+  if (command.commits != 0) {
+    if (log_.base == command.commits) return {PutReply{}};
+    if (log_.forgotten >= command.commits)
+      return {ErrorReply{ErrorReply::kTimeout, "outcome unknown: the decision is forgotten"}};
+    if (base_.bytes != 0) return {PutReply{.existed = true}};
+  }
   return put(*command.as<PutRequest>());
 }
 

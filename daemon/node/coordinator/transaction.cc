@@ -362,22 +362,35 @@ void Transaction::commit() {
     return begin(Step::kResolve);
   }
   step_ = Step::kCommit;
-  // For whoever has to finish it (repair/sweeper.h).
+  // Whoever aborts it takes a higher ballot, so this one is the first, and needs no promise.
+  const storage::RecordView record{.version = parts_.front().ballot};
+  std::string encoded = storage::encode(record) + written_keys();
+  send(0, {.request = StoreRequest{run_->decision, {.verb = Verb::kStore}, std::move(encoded)}});
+}
+
+// For whoever has to finish it (repair/sweeper.h).
+std::string Transaction::written_keys() const {
   storage::CollectionWriter keys;
   for (const Part& part : parts_) {
     if (part.is_intended) keys.add(part.key);
   }
-  send(0, {.request = PutRequest{run_->decision, keys.take(), false, {}, {}, {}},
-           .commits = parts_.front().ballot.hlc});
+  return keys.take();
 }
 
 void Transaction::on_committed(Outcome& outcome) {
-  if (const ErrorReply* const error = outcome.error();
-      error != nullptr && error->code != ErrorReply::kUnavailable) {
+  if (!outcome.reply) {
+    // Refused: by an abort, or only by a floor.
+    return send(0, {.request = PutRequest{run_->decision, written_keys(), false, {}, {}, {}},
+                    .commits = parts_.front().ballot.hlc});
+  }
+  if (const ErrorReply* const error = outcome.error()) {
     is_in_doubt_ = true;
-    std::ranges::fill(run_->replies, *error);
-  } else if (error != nullptr) {
-    fail(*error, true);
+    const bool is_full = error->code == ErrorReply::kDiskFull;
+    std::ranges::fill(run_->replies,
+                      is_full ? *error
+                              : ErrorReply{ErrorReply::kTimeout,
+                                           "outcome unknown: the transaction's decision has too "
+                                           "few replicas that answer; see torc status"});
   } else if (std::get<PutReply>(*outcome.reply).existed) {
     fail();
   } else if (!runtime_.keeps(Rule::kKeepDecision)) {

@@ -77,6 +77,7 @@ class Transaction final : public Requester {
   void run();
   void on_run(Run::Need need);
   void commit();
+  std::string written_keys() const;
   void on_committed(Outcome& outcome);
   void resolve(uint32_t place);
   void on_resolved(uint32_t place, const Outcome& outcome);
