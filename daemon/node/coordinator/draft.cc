@@ -130,8 +130,9 @@ bool Draft::write_pages() {
                   "the stored collection is damaged: " + root.error().message()};
     return false;
   }
-  if (*root) record_.value = value_ = **std::move(root);
-  return root->has_value();
+  if (!*root) return false;
+  record_.value = value_ = **std::move(root);
+  return true;
 }
 
 // ---- In a transaction
