@@ -32,6 +32,10 @@ class ProbeHost {
   virtual void ask_to_ping(NodeId helper, NodeId target, uint32_t sequence) = 0;
   // The same ping over a stream, in case datagrams are lost.
   virtual void ping_by_stream(NodeId target, uint32_t sequence) = 0;
+  // Has a stream to the member made, unless there is one.
+  virtual void connect(NodeId target) = 0;
+  // How long a member that is not busy may take to answer a ping, also through a helper.
+  virtual Duration prompt_answer_time(NodeId target) const = 0;
   // The probe was answered; `round_trip` is known when that was the direct ping.
   virtual void on_answer(NodeId target, std::optional<Duration> round_trip) = 0;
   virtual void on_silence(const Silence& silence, Instant now) = 0;

@@ -16,6 +16,11 @@ namespace {
 constexpr Duration kGossipToTheDead = std::chrono::seconds(30);
 // Helpers send a nack shortly before the probe's timeout.
 constexpr int kNackPercentOfTimeout = 80;
+// Beyond the round trips, for a member to answer a ping if it is not busy.
+constexpr Duration kPromptAnswer = std::chrono::milliseconds(100);
+constexpr Duration kDistanceMax = std::chrono::milliseconds(50);
+// Among so few, a rumor is repeated so seldom that it misses a member now and then.
+constexpr size_t kSmallCluster = 16;
 // About as many as fit into a datagram.
 constexpr size_t kLivingPerPacket = 16;
 
@@ -26,6 +31,7 @@ Gossip::Impl::Impl(GossipConfig config, MemberInfo self, GossipEnv& env)
       env_(env),
       self_{std::move(self), NodeId{}},
       detector_(config.probe_interval, config.probe_timeout, config.indirect_probes, *this),
+      ports_(config.indirect_probes, *this),
       relays_(config.probe_timeout * kNackPercentOfTimeout / 100, config.probe_interval),
       dials_(config.redial_interval) {
   assert(self_.member.id);
@@ -67,6 +73,7 @@ void Gossip::Impl::forget(NodeId id) {
   table_.forget(id);
   queue_.remove(id);
   detector_.remove(id);
+  ports_.remove(id);
   dials_.remove(id);
   push_pulls_.drop(id);
   suspects_.erase(id);
@@ -79,7 +86,7 @@ void Gossip::Impl::set_tags(Tags tags, Instant now) {
   self_.member.tags = std::move(tags);
   ++self_.member.incarnation;
   spread(self_, now);
-  announce();
+  announce(self_);
   env_.on_member_changed(self_.member);
 }
 
@@ -88,12 +95,12 @@ void Gossip::Impl::leave(Instant now) {
   self_.member.liveness = Liveness::kLeft;
   self_.member.since = now;
   left_ = true;
-  announce();
+  announce(self_);
 }
 
-void Gossip::Impl::announce() {
+void Gossip::Impl::announce(const Rumor& rumor) {
   for (const MemberInfo& member : table_.list()) {
-    if (table_.is_live(member.id)) tell(member.peer, self_);
+    if (table_.is_live(member.id)) tell(member.peer, rumor);
   }
 }
 
@@ -118,6 +125,7 @@ void Gossip::Impl::on_time(Instant now) {
     packet.mutable_nack()->set_sequence(relay.requester_sequence);
     env_.send_packet(relay.requester, packet);
   }
+  check_ports(now);
   ask_suspects(now);
   declare_overdue_dead(now);
   believe_moves(now);
@@ -129,8 +137,9 @@ void Gossip::Impl::on_time(Instant now) {
 
 Instant Gossip::Impl::next_deadline() const {
   if (!started_ || left_) return kNever;
-  Instant next = std::min({detector_.next_deadline(), relays_.next_deadline(),
-                           dials_.next_deadline(), push_pulls_.next_deadline(), gossip_at_});
+  Instant next =
+      std::min({detector_.next_deadline(), ports_.next_deadline(), relays_.next_deadline(),
+                dials_.next_deadline(), push_pulls_.next_deadline(), gossip_at_});
   for (const auto& [id, suspicion] : suspects_)
     next = std::min({next, suspicion.ask_at(), suspicion.dead_at()});
   for (const auto& [id, move] : moves_) next = std::min(next, move.believed_at);
@@ -153,13 +162,31 @@ void Gossip::Impl::declare_overdue_dead(Instant now) {
     if (suspicion.dead_at() <= now) overdue.push_back(id);
   }
   for (const NodeId id : overdue) {
-    const Rumor* known = table_.find_rumor(id);
-    if (!known) continue;  // removed in answer to an earlier verdict
-    Rumor verdict = *known;
-    verdict.member.liveness = Liveness::kDead;
-    verdict.accuser = self_.member.id;
-    hear(std::move(verdict), Source::kOwnVerdict, now);
+    if (!table_.find(id)) continue;  // removed in answer to an earlier verdict
+    hear(accusation_of(id, Liveness::kDead), Source::kOwnVerdict, now);
   }
+}
+
+Rumor Gossip::Impl::accusation_of(NodeId id, Liveness liveness) const {
+  Rumor accusation{*table_.find(id), self_.member.id};
+  accusation.member.liveness = liveness;
+  return accusation;
+}
+
+void Gossip::Impl::check_ports(Instant now) {
+  const auto accuse = [&](NodeId id, Liveness liveness) {
+    if (!table_.is_live(id)) return;
+    Rumor accusation = accusation_of(id, liveness);
+    accusation.port_is_closed = true;
+    // Also if the member is suspect already: the others wait for a witness.
+    spread(accusation, now);
+    hurry_gossip(now);
+    hear(accusation, Source::kOwnVerdict, now);
+    if (liveness == Liveness::kDead && live_members() <= kSmallCluster) announce(accusation);
+  };
+  const PortChecks::Findings findings = ports_.on_time(table_.live_count(), now);
+  for (const NodeId id : findings.proven) accuse(id, Liveness::kDead);
+  for (const NodeId id : findings.closed) accuse(id, Liveness::kSuspect);
 }
 
 // The ping carries the sender's address and what it believes of the member, so that one considered
@@ -324,6 +351,18 @@ void Gossip::Impl::ping_by_stream(NodeId target, uint32_t sequence) {
   env_.send_packet_by_stream(table_.find(target)->peer, packet);
 }
 
+void Gossip::Impl::connect(NodeId target) {
+  env_.send_packet_by_stream(table_.find(target)->peer, new_packet());
+}
+
+Duration Gossip::Impl::prompt_answer_time(NodeId target) const {
+  const auto heard = hearings_.find(target);
+  const Hearing hearing = heard == hearings_.end() ? Hearing{} : heard->second;
+  // One slow answer, as from a member that is starting, keeps the smoothed value high for minutes.
+  const Duration distance = std::min(2 * hearing.round_trip.value_or(Duration()), kDistanceMax);
+  return kPromptAnswer * patience() + distance;
+}
+
 Gossip::Gossip(GossipConfig config, MemberInfo self, GossipEnv& env)
     : impl_(std::make_unique<Impl>(config, std::move(self), env)) {}
 Gossip::~Gossip() = default;
@@ -363,6 +402,9 @@ void Gossip::on_packet(NodeId from, const Address& sender, const pb::GossipPacke
 void Gossip::on_push_pull(NodeId from, const Address& sender, const pb::PushPull& state,
                           Instant now) {
   impl_->on_push_pull(from, sender, state, now);
+}
+void Gossip::on_stream_lost(const Address& peer, StreamLoss loss, Instant now) {
+  impl_->on_stream_lost(peer, loss, now);
 }
 void Gossip::on_time(Instant now) {
   impl_->on_time(now);

@@ -13,6 +13,7 @@
 #include "membership/gossip.pb.h"
 #include "membership/instant.h"
 #include "membership/node_id.h"
+#include "membership/stream_loss.h"
 #include "membership/tags.h"
 
 namespace torc::membership {
@@ -119,6 +120,9 @@ class Gossip {
   // `from` and `sender` are the envelope's. Malformed contents are ignored and counted.
   void on_packet(NodeId from, const Address& sender, const pb::GossipPacket& packet, Instant now);
   void on_push_pull(NodeId from, const Address& sender, const pb::PushPull& state, Instant now);
+  // Any stream of this daemon, not only those of gossip. Optional: without it a killed process is
+  // found as late as a silent machine.
+  void on_stream_lost(const Address& peer, StreamLoss loss, Instant now);
   void on_time(Instant now);
   Instant next_deadline() const;
 

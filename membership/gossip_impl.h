@@ -11,6 +11,7 @@
 #include "membership/gossip.h"
 #include "membership/local_health.h"
 #include "membership/member_table.h"
+#include "membership/port_checks.h"
 #include "membership/push_pull_schedule.h"
 #include "membership/relayed_pings.h"
 #include "membership/rumor.h"
@@ -38,6 +39,7 @@ class Gossip::Impl : public ProbeHost {
   // gossip_receive.cc: received messages.
   void on_packet(NodeId from, const Address& sender, const pb::GossipPacket& packet, Instant now);
   void on_push_pull(NodeId from, const Address& sender, const pb::PushPull& state, Instant now);
+  void on_stream_lost(const Address& peer, StreamLoss loss, Instant now);
   void outbid(Instant now);
 
   pb::PushPull whole_state(bool reply) const;
@@ -48,6 +50,8 @@ class Gossip::Impl : public ProbeHost {
   uint32_t ping(NodeId target) override;
   void ask_to_ping(NodeId helper, NodeId target, uint32_t sequence) override;
   void ping_by_stream(NodeId target, uint32_t sequence) override;
+  void connect(NodeId target) override;
+  Duration prompt_answer_time(NodeId target) const override;
   void on_answer(NodeId target, std::optional<Duration> round_trip) override;
   void on_silence(const Silence& silence, Instant now) override;
   uint32_t patience() const override { return config_.lifeguard ? health_.patience() : 1; }
@@ -89,17 +93,24 @@ class Gossip::Impl : public ProbeHost {
   // With a member that may have missed rumors. Only a few of all who notice that do.
   void want_push_pull(NodeId id, Instant now);
   void spread(const Rumor& rumor, Instant now);
-  // Sends this daemon's state to each living member: gossip would take too long.
-  void announce();
+  // The next round of gossip does not wait for its interval.
+  void hurry_gossip(Instant now);
+  // Sends the rumor to each living member: gossip would take too long.
+  void announce(const Rumor& rumor);
   bool handle_probe(const pb::GossipPacket& packet, NodeId from, const Address& sender, Instant now,
                     pb::GossipPacket& answer);
   bool may_hear(NodeId from, const Address& sender);
 
+  // What is known of the member, as this daemon's own accusation.
+  Rumor accusation_of(NodeId id, Liveness liveness) const;
   void suspect(const Rumor& rumor, Instant now);
   // A further accuser of a suspect; passed on if it shortens the suspicion.
   void confirm(const Rumor& rumor, Instant now);
   void ask_suspects(Instant now);
   void declare_overdue_dead(Instant now);
+  // Tells the checks of ports of a rumor that the table has just been given.
+  void note_for_port(const Rumor& rumor, uint64_t incarnation_before, Instant now);
+  void check_ports(Instant now);
   void exchange_states(Instant now);
   void gossip_round(Instant now);
 
@@ -127,6 +138,7 @@ class Gossip::Impl : public ProbeHost {
 
   BroadcastQueue queue_;
   FailureDetector detector_;
+  PortChecks ports_;
   RelayedPings relays_;
   DialSchedule dials_;
   PushPullSchedule push_pulls_;

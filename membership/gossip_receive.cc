@@ -93,6 +93,7 @@ bool Gossip::Impl::handle_probe(const pb::GossipPacket& packet, NodeId from, con
 
     case pb::GossipPacket::kAck:
       detector_.on_ack(from, packet.ack().sequence(), now);
+      ports_.on_ack(packet.ack().sequence());
       if (const auto relay = relays_.on_ack(from, packet.ack().sequence())) {
         pb::GossipPacket passed_on = new_packet();
         passed_on.mutable_ack()->set_sequence(relay->requester_sequence);
@@ -144,6 +145,7 @@ void Gossip::Impl::on_push_pull(NodeId from, const Address& sender, const pb::Pu
       continue;
     }
     if (rumor->member.id != from && is_elsewhere(from, sender)) continue;
+    rumor->port_is_closed = false;  // it may be hours old, and about a whole side of a partition
     is_accused |= hear(std::move(*rumor), Source::kPushPull, now);
   }
   push_pulls_.drop(from);
@@ -155,6 +157,12 @@ void Gossip::Impl::on_push_pull(NodeId from, const Address& sender, const pb::Pu
   } else if (is_accused) {
     tell(sender, self_);
   }
+}
+
+void Gossip::Impl::on_stream_lost(const Address& peer, StreamLoss loss, Instant now) {
+  if (!started_ || left_) return;
+  for (const NodeId id : table_.live_at(peer))
+    loss == StreamLoss::kRefused ? ports_.on_refused(id, now) : ports_.on_broken(id, now);
 }
 
 bool Gossip::Impl::hear(Rumor rumor, Source source, Instant now) {
@@ -180,7 +188,10 @@ bool Gossip::Impl::hear(Rumor rumor, Source source, Instant now) {
   if (!known && table_.is_full_of_strangers()) {
     if (const NodeId stranger = table_.longest_gone_stranger()) forget(stranger);
   }
-  switch (table_.apply(rumor, now)) {
+  const uint64_t incarnation_before = known ? known->incarnation : 0;
+  const MemberTable::Outcome outcome = table_.apply(rumor, now);
+  note_for_port(rumor, incarnation_before, now);
+  switch (outcome) {
     case MemberTable::Outcome::kOld:
       if (rumor.member.liveness == Liveness::kSuspect) confirm(rumor, now);
       break;
@@ -200,6 +211,17 @@ bool Gossip::Impl::hear(Rumor rumor, Source source, Instant now) {
       break;
   }
   return false;
+}
+
+void Gossip::Impl::note_for_port(const Rumor& rumor, uint64_t incarnation_before, Instant now) {
+  const NodeId id = rumor.member.id;
+  const MemberInfo* known = table_.find(id);
+  if (!known || !is_live(known->liveness)) return ports_.remove(id);
+  if (known->incarnation != incarnation_before) ports_.on_renewed(id);
+  if (rumor.port_is_closed && rumor.accuser != self_.member.id &&
+      rumor.member.incarnation == known->incarnation && known->liveness == Liveness::kSuspect) {
+    ports_.on_witness(id, now);
+  }
 }
 
 // Whether this daemon hears "dead" before the accused had time to refute. The verdict then counts
@@ -239,7 +261,7 @@ bool Gossip::Impl::hear_of_self(const MemberInfo& rumor, Instant now) {
   ++counters_.refutations;
   health_.on_refutation();
   spread(self_, now);
-  gossip_at_ = std::min(gossip_at_, std::max(now, gossiped_at_ + kGossipGap));
+  hurry_gossip(now);
   return true;
 }
 
@@ -247,7 +269,7 @@ void Gossip::Impl::outbid(Instant now) {
   if (left_ || rival_incarnation_ < self_.member.incarnation) return;
   self_.member.incarnation = rival_incarnation_ + 1;
   spread(self_, now);
-  announce();  // within kObjectionTime
+  announce(self_);  // within kObjectionTime
 }
 
 bool Gossip::Impl::is_elsewhere(NodeId from, const Address& sender) const {
@@ -317,6 +339,10 @@ void Gossip::Impl::spread(const Rumor& rumor, Instant now) {
   gossip_at_ = std::min(gossip_at_, std::max(now, gossiped_at_ + config_.gossip_interval));
 }
 
+void Gossip::Impl::hurry_gossip(Instant now) {
+  gossip_at_ = std::min(gossip_at_, std::max(now, gossiped_at_ + kGossipGap));
+}
+
 void Gossip::Impl::suspect(const Rumor& rumor, Instant now) {
   const uint32_t longest_factor = config_.lifeguard ? config_.suspicion_longest_factor : 1;
   const SuspicionTimes times = suspicion_times(config_.suspicion_multiplier, longest_factor,
@@ -346,9 +372,7 @@ void Gossip::Impl::on_silence(const Silence& silence, Instant now) {
   ++counters_.suspicions;
   counters_.nacks_missed += silence.helpers - silence.nacks;
   health_.on_silence(silence.helpers - silence.nacks);
-  Rumor verdict = *table_.find_rumor(silence.target);
-  verdict.member.liveness = Liveness::kSuspect;
-  verdict.accuser = self_.member.id;
+  const Rumor verdict = accusation_of(silence.target, Liveness::kSuspect);
   hear(verdict, Source::kOwnVerdict, now);
   // Tell the accused first, so that it can refute before others believe it.
   if (config_.lifeguard) tell(verdict.member.peer, verdict);

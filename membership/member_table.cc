@@ -124,6 +124,15 @@ bool MemberTable::is_live(NodeId id) const {
   return member && membership::is_live(member->liveness);
 }
 
+std::vector<NodeId> MemberTable::live_at(const Address& peer) const {
+  std::vector<NodeId> ids;
+  for (const auto& [id, entry] : entries_) {
+    const MemberInfo& member = entry.rumor.member;
+    if (member.peer == peer && membership::is_live(member.liveness)) ids.push_back(id);
+  }
+  return ids;
+}
+
 std::vector<MemberInfo> MemberTable::list() const {
   std::vector<MemberInfo> members;
   members.reserve(entries_.size());

@@ -52,6 +52,7 @@ class MemberTable {
   const MemberInfo* find(NodeId id) const;
   const Rumor* find_rumor(NodeId id) const;
   bool is_live(NodeId id) const;  // alive or suspect
+  std::vector<NodeId> live_at(const Address& peer) const;
   size_t size() const { return ids_.size(); }
   size_t live_count() const { return live_; }
   // Whether at least `count` live members have a lower id.

@@ -74,6 +74,7 @@ void encode(const Rumor& rumor, pb::MemberState* state) {
   state->set_incarnation(member.incarnation);
   state->set_liveness(encode_liveness(member.liveness));
   state->set_accuser(rumor.accuser.value);
+  state->set_port_is_closed(rumor.port_is_closed);
   state->set_version(member.version);
   state->set_start(member.start);
   state->set_client_host(member.client_host);
@@ -104,6 +105,7 @@ std::optional<Rumor> decode(const pb::MemberState& state) {
   rumor.member.start = state.start();
   rumor.member.client_host = state.client_host();
   rumor.accuser = NodeId{state.accuser()};
+  rumor.port_is_closed = state.port_is_closed();
   return rumor;
 }
 

@@ -18,8 +18,9 @@ constexpr size_t kVersionBytesMax = 64;
 constexpr uint64_t kIncarnationMax = uint64_t{1} << 62;
 
 struct Rumor {
-  MemberInfo member;  // `since` is not used here
-  NodeId accuser;     // the member that reported suspect or dead; else zero
+  MemberInfo member;            // `since` is not used here
+  NodeId accuser;               // the member that reported suspect or dead; else zero
+  bool port_is_closed = false;  // as the accuser has found (port_checks.h)
 };
 
 // True if `rumor` replaces `known`, both about one member. The higher incarnation wins, then the

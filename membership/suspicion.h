@@ -1,7 +1,7 @@
 // Suspicion: how long a suspect has to refute before it counts as dead. It starts with the longest
-// time; each further member that accuses it shortens the time towards the shortest, fast at first,
-// as in hashicorp/memberlist (suspicion.go) and section IV.B of the Lifeguard paper. Used only by
-// Gossip.
+// time; each further member that accuses it shortens the time towards the base, fast at first,
+// as in hashicorp/memberlist (suspicion.go) and section IV.B of the Lifeguard paper. Unlike there,
+// a fully confirmed suspicion lasts only four fifths of the base. Used only by Gossip.
 #pragma once
 
 #include <cstddef>
@@ -14,14 +14,14 @@
 namespace torc::membership {
 
 struct SuspicionTimes {
-  Duration shortest;
+  Duration base;
   Duration longest;
-  size_t confirmations_wanted;  // further accusers after which the shortest time holds
+  size_t confirmations_wanted;  // further accusers that confirm it fully
 };
 
-// The shortest time is multiplier * max(1, log10(members)) * probe_interval, and the longest is
-// `longest_factor` times that; `members` counts the live ones, including this daemon. The shortest
-// time needs multiplier - 2 further accusers, or holds at once if there are not that many.
+// The base is multiplier * max(1, log10(members)) * probe_interval, and the longest is
+// `longest_factor` times that; `members` counts the live ones, including this daemon. Full
+// confirmation takes multiplier - 2 further accusers; without that many the base holds at once.
 SuspicionTimes suspicion_times(uint32_t multiplier, uint32_t longest_factor, size_t members,
                                Duration probe_interval);
 
@@ -33,8 +33,8 @@ class Suspicion {
   bool confirm(NodeId accuser);
   void postpone(Duration duration) { began_ += duration; }
   Instant dead_at() const { return began_ + timeout_; }
-  // By then a refutation would have arrived: after half of the shortest time.
-  Instant answerable_until() const { return began_ + times_.shortest / 2; }
+  // By then a refutation would have arrived: after half of the base.
+  Instant answerable_until() const { return began_ + times_.base / 2; }
   // A rumor can miss a member, so the suspect itself is asked then, once. kNever afterwards.
   Instant ask_at() const { return was_asked_ ? kNever : answerable_until(); }
   void note_asked() { was_asked_ = true; }

@@ -35,6 +35,8 @@ struct FakeHost final : ProbeHost {
     asked.push_back(helper);
   }
   void ping_by_stream(NodeId target, uint32_t) override { pinged_by_stream.push_back(target); }
+  void connect(NodeId) override { FAIL("only for the checks of ports"); }
+  Duration prompt_answer_time(NodeId) const override { return {}; }
   void on_answer(NodeId, std::optional<Duration> round_trip) override {
     round_trips.push_back(round_trip);
   }

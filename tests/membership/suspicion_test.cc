@@ -12,7 +12,7 @@ TEST_CASE("suspicion: the times grow with the logarithm of the cluster, from ten
     uint32_t multiplier;
     size_t members;
     int64_t interval_ms;
-    int64_t shortest_ms;
+    int64_t base_ms;
     size_t confirmations_wanted;
   };
   const Case cases[] = {
@@ -26,8 +26,8 @@ TEST_CASE("suspicion: the times grow with the logarithm of the cluster, from ten
     CAPTURE(c.multiplier);
     const SuspicionTimes times =
         suspicion_times(c.multiplier, 6, c.members, milliseconds(c.interval_ms));
-    CHECK(times.shortest == milliseconds(c.shortest_ms));
-    CHECK(times.longest == 6 * times.shortest);
+    CHECK(times.base == milliseconds(c.base_ms));
+    CHECK(times.longest == 6 * times.base);
     CHECK(times.confirmations_wanted == c.confirmations_wanted);
   }
 }
@@ -45,13 +45,13 @@ TEST_CASE("suspicion: each further accuser shortens it, the first ones most") {
   CHECK(suspicion.confirm(NodeId{3}));
   CHECK(suspicion.dead_at() == kStart + milliseconds(7824));  // log 3 / log 4, to thousandths
   CHECK(suspicion.confirm(NodeId{4}));
-  CHECK(suspicion.dead_at() == kStart + seconds(2));
+  CHECK(suspicion.dead_at() == kStart + milliseconds(1600));
   CHECK_FALSE(suspicion.confirm(NodeId{5}));
   suspicion.postpone(seconds(5));
-  CHECK(suspicion.dead_at() == kStart + seconds(7));
+  CHECK(suspicion.dead_at() == kStart + milliseconds(6600));
 }
 
-TEST_CASE("suspicion: where nobody could confirm it, the shortest time counts at once") {
+TEST_CASE("suspicion: where nobody could confirm it, the base counts at once") {
   const Suspicion suspicion({seconds(4), seconds(24), 0}, NodeId{1}, Instant{});
   CHECK(suspicion.dead_at() == Instant{} + seconds(4));
 }
