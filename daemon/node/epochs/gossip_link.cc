@@ -110,6 +110,10 @@ void GossipLink::tell_epoch(const Address& to) {
   send_packet(to, word);
 }
 
+void GossipLink::on_stream_lost(const Address& peer, membership::StreamLoss loss) {
+  if (gossip_ != nullptr) gossip_->on_stream_lost(peer, loss, runtime_.now.at);
+}
+
 void GossipLink::on_time() {
   if (gossip_ != nullptr && gossip_->next_deadline() <= runtime_.now.at) {
     gossip_->on_time(runtime_.now.at);

@@ -13,6 +13,8 @@
 namespace torc::shell {
 namespace {
 
+using membership::StreamLoss;
+
 // A peer writes on this stream only for the handshake and to refuse it.
 char heard[1024];
 // The first byte of a TLS record (RFC 8446, section 5.1). Words begin with others.
@@ -107,7 +109,8 @@ void OutgoingLink::connect() {
 
 void OutgoingLink::on_connected(int status) {
   if (status != 0) {
-    lose(uv_strerror(status));
+    lose(uv_strerror(status),
+         status == UV_ECONNREFUSED ? StreamLoss::kRefused : StreamLoss::kBroken);
     return;
   }
   set_stream_options(socket_.get(), limits_.stalled_ms_max);
@@ -137,6 +140,8 @@ void OutgoingLink::on_ready() {
   uv_timer_stop(timer_.get());
   state_ = State::kConnected;
   connected_at_ms_ = uv_now(loop_);
+  // A new process listens. If it ends as well, gossip waits for the next attempt to tell.
+  if (last_loss_ == StreamLoss::kRefused) backoff_ms_ = limits_.backoff_ms_min;
   mark_dirty();
 }
 
@@ -191,7 +196,7 @@ void OutgoingLink::retry_soon() {
   start_timer(std::min(uv_timer_get_due_in(timer_.get()), limits_.backoff_ms_min));
 }
 
-void OutgoingLink::lose(const char* reason) {
+void OutgoingLink::lose(const char* reason, StreamLoss loss) {
   if (!refusal_.empty()) owner_.on_link_refused(*this, std::exchange(refusal_, {}));
   // A connection that lasted proves that the peer was there; one that breaks at once does not.
   if (state_ == State::kConnected && uv_now(loop_) - connected_at_ms_ >= limits_.backoff_ms_max) {
@@ -208,7 +213,8 @@ void OutgoingLink::lose(const char* reason) {
   state_ = State::kBackoff;
   start_timer(backoff_ms_);
   backoff_ms_ = std::min(backoff_ms_ * 2, limits_.backoff_ms_max);
-  owner_.on_link_lost(*this, reason);
+  last_loss_ = loss;
+  owner_.on_link_lost(*this, reason, loss);
 }
 
 }  // namespace torc::shell

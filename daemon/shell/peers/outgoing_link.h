@@ -21,6 +21,7 @@
 #include "daemon/shell/tls_channel.h"
 #include "daemon/shell/uv_handle.h"
 #include "membership/address.h"
+#include "membership/stream_loss.h"
 
 namespace torc::shell {
 
@@ -42,7 +43,8 @@ class OutgoingLink {
     virtual ~Owner() = default;
     // flush() is to be called before the loop sleeps.
     virtual void on_link_dirty(OutgoingLink& link) = 0;
-    virtual void on_link_lost(OutgoingLink& link, const char* reason) = 0;
+    virtual void on_link_lost(OutgoingLink& link, const char* reason,
+                              membership::StreamLoss loss) = 0;
     // The peer closes the stream, and says why; the link is lost next.
     virtual void on_link_refused(OutgoingLink& link, std::string_view words) = 0;
     virtual const TlsContext& tls() const = 0;  // null without a cluster key
@@ -76,7 +78,7 @@ class OutgoingLink {
   // The peer may be back: the next attempt waits no longer than the shortest backoff.
   void retry_soon();
   // Ends the connection. Whatever is queued is dropped.
-  void lose(const char* reason);
+  void lose(const char* reason, membership::StreamLoss loss = membership::StreamLoss::kBroken);
 
  private:
   enum class State {
@@ -113,6 +115,7 @@ class OutgoingLink {
   uint64_t last_used_ms_;
   uint64_t connected_at_ms_ = 0;
   uint64_t backoff_ms_;
+  membership::StreamLoss last_loss_ = membership::StreamLoss::kBroken;
   UvHandle<uv_timer_t> timer_;
   UvHandle<uv_tcp_t> socket_;
   std::optional<SocketWriter> writer_;  // while there is a connection

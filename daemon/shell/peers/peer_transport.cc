@@ -97,7 +97,8 @@ bool PeerTransport::drop_idlest_link() {
     if (idlest == outgoing_.end() || rank(link) < rank(*idlest->second)) idlest = at;
   }
   if (idlest == outgoing_.end()) return false;
-  if (idlest->second->queued_bytes() > 0) events_.on_lost(idlest->second->to());
+  if (idlest->second->queued_bytes() > 0)
+    events_.on_lost(idlest->second->to(), membership::StreamLoss::kBroken);
   queued_bytes_[is_bulk(*idlest->second)] -= idlest->second->counted_bytes;
   outgoing_.erase(idlest);
   return true;
@@ -143,11 +144,12 @@ bool PeerTransport::is_drained() const {
   return true;
 }
 
-void PeerTransport::on_link_lost(OutgoingLink& link, const char* reason) {
+void PeerTransport::on_link_lost(OutgoingLink& link, const char* reason,
+                                 membership::StreamLoss loss) {
   ++stats_.links_lost;
   count_queued(link);
   spdlog::debug("stream to {} lost: {}", link.to().to_string(), reason);
-  events_.on_lost(link.to());
+  events_.on_lost(link.to(), loss);
 }
 
 void PeerTransport::on_link_refused(OutgoingLink& link, std::string_view words) {

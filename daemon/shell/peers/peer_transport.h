@@ -69,7 +69,7 @@ class PeerEvents {
   // May move the contents out of `message`.
   virtual void on_message(pb::Envelope& message) = 0;
   // Unanswered messages to this address may be lost.
-  virtual void on_lost(const Address& peer) = 0;
+  virtual void on_lost(const Address& peer, membership::StreamLoss loss) = 0;
   // A daemon of another cluster has called, and was refused.
   virtual void on_foreign_call(const Address& /*caller*/) {}
   // One has refused this daemon.
@@ -106,7 +106,7 @@ class PeerTransport : private OutgoingLink::Owner, private IncomingLink::Owner {
 
  private:
   void on_link_dirty(OutgoingLink& link) override { dirty_.push_back(&link); }
-  void on_link_lost(OutgoingLink& link, const char* reason) override;
+  void on_link_lost(OutgoingLink& link, const char* reason, membership::StreamLoss loss) override;
   void on_link_refused(OutgoingLink& link, std::string_view words) override;
 
   uint64_t cluster_id() const override { return cluster_id_; }

@@ -92,7 +92,10 @@ class Peer : public PeerEvents {
     numbers.push_back(heard.from());
     key_bytes.push_back(heard.handoff().key().size());
   }
-  void on_lost(const Address& peer) override { lost.push_back(peer); }
+  void on_lost(const Address& peer, membership::StreamLoss loss) override {
+    lost.push_back(peer);
+    last_loss = loss;
+  }
 
  private:
   Loop& loop_;
@@ -102,6 +105,7 @@ class Peer : public PeerEvents {
   std::vector<uint64_t> numbers;
   std::vector<size_t> key_bytes;
   std::vector<Address> lost;
+  membership::StreamLoss last_loss{};
   PeerTransport transport;
 };
 

@@ -56,6 +56,7 @@ TEST_CASE("peer transport: nobody there means lost, and the next try succeeds wh
   CHECK(sender.lost.empty());  // never from within send()
   REQUIRE(sender.run_until([&] { return !sender.lost.empty(); }));
   CHECK(sender.lost.front() == to);
+  CHECK(sender.last_loss == membership::StreamLoss::kRefused);
   CHECK(sender.transport.stats().queued_bytes == 0);
 
   Peer receiver(loop);
@@ -74,6 +75,7 @@ TEST_CASE("peer transport: a peer that dies is lost at once, and a restarted one
   REQUIRE(sender.run_until([&] { return receiver->numbers.size() == 1; }));
   receiver.reset();
   REQUIRE(sender.run_until([&] { return sender.lost.size() == 1; }));
+  CHECK(sender.last_loss == membership::StreamLoss::kBroken);
 
   receiver = std::make_unique<Peer>(loop);
   receiver->listen(to, to.port);
@@ -96,12 +98,19 @@ TEST_CASE("peer transport: the answer to a peer that is back does not wait for t
     REQUIRE(stayed.run_until(
         [&] { return stayed.lost.size() > failures && stayed.numbers.size() > failures; }));
   }
-  Peer back(loop);
-  back.listen(there, there.port);
-  back.transport.send(here, message(3));
-  REQUIRE(back.run_until([&] { return stayed.numbers.back() == 3; }));
+  auto back = std::make_unique<Peer>(loop);
+  back->listen(there, there.port);
+  back->transport.send(here, message(3));
+  REQUIRE(back->run_until([&] { return stayed.numbers.back() == 3; }));
   stayed.transport.send(there, message(4));
-  CHECK(stayed.run_until([&] { return !back.numbers.empty(); }));
+  CHECK(stayed.run_until([&] { return !back->numbers.empty(); }));
+
+  // Nor does the news that it has gone again.
+  const size_t losses = stayed.lost.size();
+  back.reset();
+  REQUIRE(stayed.run_until([&] { return stayed.lost.size() > losses; }));
+  stayed.transport.send(there, message(5));
+  CHECK(stayed.run_until([&] { return stayed.last_loss == membership::StreamLoss::kRefused; }));
 }
 
 TEST_CASE("peer transport: a full queue drops messages, counts them, and goes on") {
