@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <cmath>
 #include <cstdio>
+#include <string>
 
 #include "tests/gossip_sim/experiment.h"
 #include "tests/gossip_sim/settled_swarm.h"
@@ -191,6 +192,40 @@ Figures flap_a_link(const ExperimentOptions& options) {
                        std::to_string(wrongs.ill_falls) + " in " +
                            std::to_string(duration / (2 * kPeriod)) + " rounds"});
   }
+  return figures;
+}
+
+// The worst case: the streams break anew each second, so that each refusal is checked.
+Figures reject_streams(const ExperimentOptions& options) {
+  const size_t members = options.quick ? 10 : 25;
+  const Duration duration = options.quick ? minutes(1) : minutes(60);
+  Figures figures;
+  const auto try_out = [&](const char* what, size_t rejected, bool cuts, bool stalls) {
+    const auto settled = settled_swarm(members, options.seed);
+    Swarm& swarm = *settled;
+    const Wrongs wrongs(swarm, 0);
+    const size_t target = members - 1;
+    for (size_t from = 0; from < rejected; ++from) {
+      swarm.lan().reject(from, target);
+      swarm.lan().reject(target, from);
+      if (cuts) swarm.lan().cut(from, target);
+      if (cuts) swarm.lan().cut(target, from);
+      flip_every(swarm, seconds(1), true, [&swarm, from, target](bool) {
+        swarm.lan().lose_stream(from, target, membership::StreamLoss::kBroken);
+        swarm.lan().lose_stream(target, from, membership::StreamLoss::kBroken);
+      });
+    }
+    if (stalls) {
+      flip_every(swarm, milliseconds(700), true,
+                 [&swarm, target](bool bad) { bad ? swarm.pause(target) : swarm.resume(target); });
+    }
+    swarm.run(duration);
+    figures.push_back({std::string("a firewall rejects ") + what + ", members called dead", "0",
+                       std::to_string(wrongs.verdicts), wrongs.verdicts == 0});
+  };
+  try_out("one link", 1, true, false);
+  try_out("one link of a member that keeps stalling", 1, true, true);
+  try_out("all streams of a member", members - 1, false, false);
   return figures;
 }
 

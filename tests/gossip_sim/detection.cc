@@ -1,5 +1,7 @@
 // How soon the dead are known.
-#include <utility>
+#include <span>
+#include <string>
+#include <vector>
 
 #include "tests/gossip_sim/experiment.h"
 #include "tests/gossip_sim/settled_swarm.h"
@@ -8,86 +10,113 @@ namespace torc::sim {
 namespace {
 
 using membership::Liveness;
+using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr Duration kDetectionTimeMax = seconds(120);
 
 struct Detection {
-  std::vector<Duration> first;  // until the first member says dead
-  std::vector<Duration> all;    // until all members do
+  std::vector<Duration> all;   // until all members say dead
+  std::vector<Duration> back;  // from the next start until all see each other alive
+  uint64_t bytes = 0;          // sent by all, in all trials
   size_t missed = 0;
   size_t wronged = 0;  // live members declared dead
 };
 
-// Each trial kills one member, waits until all know, and starts it again.
-Detection crash_one_by_one(size_t members, size_t trials, uint64_t seed) {
+using Failure = void (Swarm::*)(size_t member);
+
+uint64_t bytes_sent(const Swarm& swarm) {
+  uint64_t bytes = 0;
+  for (size_t i = 0; i < swarm.size(); ++i)
+    bytes += swarm.traffic(i).datagram_bytes_out + swarm.traffic(i).stream_bytes_out;
+  return bytes;
+}
+
+// Each trial lets one member fail, waits until all know, and starts it again.
+Detection fail_one_by_one(Failure fail, size_t members, size_t trials, uint64_t seed) {
   const auto settled = settled_swarm(members, seed);
   Swarm& swarm = *settled;
   Detection result;
-  size_t victim = 0;
-  Instant killed{};
-  bool heard_of = false;
+  const uint64_t bytes_before = bytes_sent(swarm);
   swarm.opinions().on_change = [&](const Opinions::Change& change) {
-    if (change.after != Liveness::kDead) return;
-    if (swarm.opinions().runs(change.subject)) {
-      ++result.wronged;
-    } else if (change.subject == victim && !std::exchange(heard_of, true)) {
-      result.first.push_back(change.at - killed);
-    }
+    result.wronged += change.after == Liveness::kDead && swarm.opinions().runs(change.subject);
   };
   for (size_t trial = 0; trial < trials; ++trial) {
-    victim = swarm.random().below(members);
+    const size_t victim = swarm.random().below(members);
     swarm.run(swarm.random().between(Duration(0), seconds(1)));
-    killed = swarm.now();
-    heard_of = false;
-    swarm.kill(victim);
+    const Instant killed = swarm.now();
+    (swarm.*fail)(victim);
     if (swarm.run_until([&] { return swarm.opinions().all_see(victim, Liveness::kDead); },
                         kDetectionTimeMax)) {
       result.all.push_back(swarm.now() - killed);
     } else {
       ++result.missed;
     }
+    const Instant started = swarm.now();
     swarm.start(victim);
     if (!swarm.run_until([&] { return swarm.opinions().whole(); }, kDetectionTimeMax))
       ++result.missed;
+    result.back.push_back(swarm.now() - started);
     swarm.run(seconds(2));
   }
+  result.bytes = bytes_sent(swarm) - bytes_before;
   return result;
 }
 
-}  // namespace
+struct Row {
+  size_t members;
+  size_t trials;
+  size_t quick_trials;
+  const char* asked;
+  Duration bound;  // until all say dead
+};
 
-Figures detect_a_crash(const ExperimentOptions& options) {
-  struct Row {
-    size_t members;
-    size_t trials;
-    size_t quick_trials;
-    const char* model;
-    Duration bound;  // of the mean
-  };
-  static constexpr Row kRows[] = {{10, 500, 20, "6.6 s", seconds(9)},
-                                  {100, 200, 5, "10.6 s", seconds(14)},
-                                  {1000, 30, 0, "14.6 s", seconds(20)}};
+// `share` of the trials must keep the bound.
+Figures detect(Failure fail, const char* name, std::span<const Row> rows, double share,
+               const ExperimentOptions& options) {
   Figures figures;
-  for (const Row& row : kRows) {
+  for (const Row& row : rows) {
     const size_t trials = options.quick ? row.quick_trials : row.trials;
     if (trials == 0) continue;
-    const Detection found = crash_one_by_one(row.members, trials, options.seed);
-    const std::string what = "a crash among " + std::to_string(row.members) + ", ";
-    const std::string counted = " (mean of " + std::to_string(trials) + ")";
-    const bool complete = found.missed == 0 && found.first.size() == trials;
-    figures.push_back({what + "first to say dead", row.model,
-                       complete ? in_seconds(mean(found.first)) + counted : "missed",
-                       complete && mean(found.first) <= row.bound});
-    figures.push_back(
-        {what + "all say dead", "-",
-         complete ? in_seconds(mean(found.all)) + ", p99 " + in_seconds(percentile(found.all, 0.99))
-                  : "missed",
-         complete && mean(found.all) <= row.bound + seconds(3)});
+    const Detection found = fail_one_by_one(fail, row.members, trials, options.seed);
+    const std::string what = name + (" among " + std::to_string(row.members)) + ", ";
+    if (found.missed > 0) {
+      figures.push_back({what + "trials missed", "0", std::to_string(found.missed), false});
+      continue;
+    }
+    figures.push_back({what + "all say dead", row.asked,
+                       "median " + in_seconds(percentile(found.all, 0.5)) + ", mean " +
+                           in_seconds(mean(found.all)) + ", longest of " + std::to_string(trials) +
+                           " " + in_seconds(percentile(found.all, 1.0)),
+                       percentile(found.all, share) <= row.bound});
+    const Duration back = percentile(found.back, 1.0);
+    figures.push_back({what + "all alive after its start, longest", "-", in_seconds(back)});
+    figures.push_back({what + "a member's bytes for the failure and the start", "-",
+                       std::to_string(found.bytes / trials / row.members)});
     figures.push_back(
         {what + "others called dead", "0", std::to_string(found.wronged), found.wronged == 0});
   }
   return figures;
+}
+
+}  // namespace
+
+Figures detect_a_kill(const ExperimentOptions& options) {
+  static constexpr Row kRows[] = {{2, 100, 5, "always within 1 s", seconds(1)},
+                                  {3, 100, 5, "always within 1 s", seconds(1)},
+                                  {10, 200, 10, "always within 1 s", seconds(1)},
+                                  {25, 200, 5, "always within 1 s", seconds(1)},
+                                  {50, 200, 3, "always within 1 s", seconds(1)},
+                                  {100, 50, 0, "always within 2 s", seconds(2)}};
+  return detect(&Swarm::kill, "a kill", kRows, 1.0, options);
+}
+
+Figures detect_silence(const ExperimentOptions& options) {
+  static constexpr Row kRows[] = {{10, 200, 40, "serf: 5.6 s", milliseconds(5600)},
+                                  {25, 200, 10, "serf: 7.5 s", milliseconds(7500)},
+                                  {100, 50, 3, "memberlist: 10.6 s", milliseconds(10'600)},
+                                  {1000, 30, 0, "memberlist: 14.6 s", milliseconds(14'600)}};
+  return detect(&Swarm::switch_off, "a silent machine", kRows, 0.5, options);
 }
 
 Figures detect_ten_crashes(const ExperimentOptions& options) {
@@ -103,7 +132,7 @@ Figures detect_ten_crashes(const ExperimentOptions& options) {
     swarm.opinions().on_change = [&](const Opinions::Change& change) {
       if (change.after == Liveness::kDead && swarm.opinions().runs(change.subject)) ++wronged;
     };
-    for (size_t victim = 0; victim < kCrashes; ++victim) swarm.kill(victim);
+    for (size_t victim = 0; victim < kCrashes; ++victim) swarm.switch_off(victim);
     const Instant killed = swarm.now();
     const bool known = swarm.run_until(
         [&] {
@@ -119,7 +148,7 @@ Figures detect_ten_crashes(const ExperimentOptions& options) {
       ++missed;
     }
   }
-  const std::string what = "ten of " + std::to_string(members) + " crash at once, ";
+  const std::string what = "ten of " + std::to_string(members) + " fall silent at once, ";
   return {
       {what + "all say dead of all ten", "-",
        missed > 0 ? "missed" : in_seconds(mean(all)) + ", p99 " + in_seconds(percentile(all, 0.99)),

@@ -11,7 +11,8 @@ namespace torc::sim {
 namespace {
 
 constexpr std::array kExperiments{
-    Experiment{"detect", "how soon does everybody know that a member has crashed?", detect_a_crash},
+    Experiment{"kill", "how soon does everybody know that a process was killed?", detect_a_kill},
+    Experiment{"silence", "and that a machine has fallen silent?", detect_silence},
     Experiment{"spread", "how soon has an update reached everybody?", spread_an_update},
     Experiment{"spread-loss", "and when a quarter of all packets is lost?", spread_under_loss},
     Experiment{"bytes", "what does gossip cost a member each second?", count_bytes},
@@ -19,7 +20,8 @@ constexpr std::array kExperiments{
                accuse_falsely},
     Experiment{"lossy", "what if a few members lose most of their packets?", lose_packets},
     Experiment{"flap", "what if a link works in one direction only, on and off?", flap_a_link},
-    Experiment{"ten-crashes", "what if ten members crash at once?", detect_ten_crashes},
+    Experiment{"firewall", "what if a firewall refuses connections?", reject_streams},
+    Experiment{"ten-crashes", "what if ten machines fall silent at once?", detect_ten_crashes},
     Experiment{"mass-restart", "what if all restart and their incarnations begin anew?",
                restart_all},
     Experiment{"partition", "does a partition of an hour heal by itself?", heal_a_partition},

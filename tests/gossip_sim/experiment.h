@@ -39,7 +39,8 @@ std::span<const Experiment> experiments();
 const Experiment* find_experiment(std::string_view name);
 
 // Each in the file of its kind: detection.cc, spread.cc, footprint.cc, bad_days.cc, recovery.cc.
-Figures detect_a_crash(const ExperimentOptions& options);
+Figures detect_a_kill(const ExperimentOptions& options);
+Figures detect_silence(const ExperimentOptions& options);
 Figures detect_ten_crashes(const ExperimentOptions& options);
 Figures spread_an_update(const ExperimentOptions& options);
 Figures spread_under_loss(const ExperimentOptions& options);
@@ -48,6 +49,7 @@ Figures weigh_memory(const ExperimentOptions& options);
 Figures accuse_falsely(const ExperimentOptions& options);
 Figures lose_packets(const ExperimentOptions& options);
 Figures flap_a_link(const ExperimentOptions& options);
+Figures reject_streams(const ExperimentOptions& options);
 Figures restart_all(const ExperimentOptions& options);
 Figures heal_a_partition(const ExperimentOptions& options);
 Figures bootstrap_through_one(const ExperimentOptions& options);

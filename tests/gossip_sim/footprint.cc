@@ -113,7 +113,7 @@ Figures weigh_memory(const ExperimentOptions& options) {
   const auto settled = settled_swarm(members, options.seed);
   const auto in_use = [] { return static_cast<double>(heap_bytes()); };
   const double before = in_use();
-  for (size_t member = 0; member < ended; ++member) settled->kill(member);
+  for (size_t member = 0; member < ended; ++member) settled->switch_off(member);
   const double each = (before - in_use()) / static_cast<double>(ended);
   return {{"heap of a member's gossip among " + std::to_string(members), "<= 12 MB",
            megabytes(each), each <= kLimit}};

@@ -3,6 +3,7 @@
 namespace torc::sim {
 namespace {
 
+using membership::StreamLoss;
 using std::chrono::microseconds;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
@@ -21,8 +22,12 @@ constexpr Duration kGivenUp = Duration::max();
 
 }  // namespace
 
-Lan::Lan(EventQueue& queue, Random random, size_t hosts, Receiver receiver)
-    : queue_(queue), random_(random), hosts_(hosts), receiver_(std::move(receiver)) {}
+Lan::Lan(EventQueue& queue, Random random, size_t hosts, Receiver receiver, LossSink on_loss)
+    : queue_(queue),
+      random_(random),
+      hosts_(hosts),
+      receiver_(std::move(receiver)),
+      on_loss_(std::move(on_loss)) {}
 
 void Lan::lose_at(size_t host, uint32_t incoming, uint32_t outgoing) {
   hosts_[host].loss_in = incoming;
@@ -61,12 +66,16 @@ void Lan::send(Message message) {
     if (!loses(from, to)) carry(std::move(message), latency());
     return;
   }
-  if (is_cut(from, to) || is_cut(to, from)) return;
-  const Duration handshake = repeats(from, to, true, kSynTimeout);
-  if (handshake == kGivenUp) return;
-  const Duration data = repeats(from, to, false, kDataTimeout);
-  if (data == kGivenUp) return;
+  if (rejects_.contains({from, to})) return lose_stream(from, to, StreamLoss::kRefused);
+  const bool is_open = !is_cut(from, to) && !is_cut(to, from);
+  const Duration handshake = is_open ? repeats(from, to, true, kSynTimeout) : kGivenUp;
+  const Duration data = handshake != kGivenUp ? repeats(from, to, false, kDataTimeout) : kGivenUp;
+  if (data == kGivenUp) return lose_stream(from, to, StreamLoss::kBroken, kStreamPatience);
   carry(std::move(message), handshake + data + latency() + latency() + latency());
+}
+
+void Lan::lose_stream(size_t from, size_t to, StreamLoss loss, Duration delay) {
+  queue_.after(delay + latency(), [this, from, to, loss] { on_loss_(from, to, loss); });
 }
 
 void Lan::carry(Message message, Duration delay) {

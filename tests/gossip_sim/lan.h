@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "daemon/node/base/env.h"
+#include "membership/stream_loss.h"
 #include "tests/sim/event_queue.h"
 #include "tests/sim/random.h"
 
@@ -34,9 +35,13 @@ class Lan {
   };
   using Receiver = std::function<void(Message& message)>;
 
-  Lan(EventQueue& queue, Random random, size_t hosts, Receiver receiver);
+  using LossSink = std::function<void(size_t from, size_t to, membership::StreamLoss loss)>;
+
+  Lan(EventQueue& queue, Random random, size_t hosts, Receiver receiver, LossSink on_loss);
 
   void send(Message message);
+  // Tells `from` that its stream is lost.
+  void lose_stream(size_t from, size_t to, membership::StreamLoss loss, Duration delay = {});
 
   // Of every packet on the network.
   void lose(uint32_t per_million) { loss_ = per_million; }
@@ -44,6 +49,8 @@ class Lan {
   void lose_at(size_t host, uint32_t incoming, uint32_t outgoing);
   void cut(size_t from, size_t to) { cuts_.insert({from, to}); }
   void mend(size_t from, size_t to) { cuts_.erase({from, to}); }
+  // A firewall refuses the streams of one direction.
+  void reject(size_t from, size_t to) { rejects_.insert({from, to}); }
   // Hosts below `first_of_second` and the others hear nothing of each other; 0 heals.
   void split(size_t first_of_second) { split_ = first_of_second; }
   // What the host sends and what is sent to it waits until it is released.
@@ -74,9 +81,11 @@ class Lan {
   Random random_;
   std::vector<Host> hosts_;
   Receiver receiver_;
+  LossSink on_loss_;
   uint32_t loss_ = 0;
   size_t split_ = 0;
   std::set<std::pair<size_t, size_t>> cuts_;
+  std::set<std::pair<size_t, size_t>> rejects_;
   uint64_t carried_ = 0;
 };
 

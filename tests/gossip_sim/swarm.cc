@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cassert>
+#include <map>
 #include <utility>
 
 #include "daemon/node/base/frame.h"
@@ -14,6 +15,7 @@ using membership::Gossip;
 using membership::GossipConfig;
 using membership::Liveness;
 using membership::MemberInfo;
+using membership::StreamLoss;
 using node::Channel;
 
 namespace {
@@ -25,6 +27,9 @@ constexpr uint64_t kClock = 0x018f'3a2b'4c5d'0001;  // an HLC of these years
 constexpr uint16_t kPeerPort = 7101;
 constexpr uint16_t kClientPort = 7001;
 constexpr Duration kStartWithin = std::chrono::seconds(1);
+// As in the daemon: an idle stream is closed, and a broken one is not made again at once.
+constexpr Duration kStreamIdleMax = std::chrono::minutes(5);
+constexpr Duration kReconnectDelay = std::chrono::milliseconds(50);
 
 // 10.a.b.c; member 0 lives at 10.0.0.1.
 Address address_of(size_t member, uint16_t port) {
@@ -91,6 +96,8 @@ struct Swarm::Host final : membership::GossipEnv {
   uint64_t life = 0;   // of this machine; each start and each kill begins another
   uint64_t boots = 0;  // what its restart counter says
   bool paused = false;
+  bool is_off = false;
+  std::map<size_t, Instant> streams_in;  // by sender: when its stream was last used
   Instant armed_for = kNever;
   size_t waiting_datagrams = 0;
   std::vector<Lan::Message> waiting;  // in the sockets of a paused member
@@ -101,8 +108,9 @@ Swarm::Swarm(size_t members, uint64_t seed, GossipConfig config)
     : config_(config),
       random_(seed),
       opinions_(members),
-      lan_(queue_, random_.fork("lan"), members,
-           [this](Lan::Message& message) { receive(message); }) {
+      lan_(
+          queue_, random_.fork("lan"), members, [this](Lan::Message& message) { receive(message); },
+          [this](size_t from, size_t to, StreamLoss loss) { on_stream_lost(from, to, loss); }) {
   for (size_t member = 0; member < members; ++member) {
     hosts_.push_back(std::make_unique<Host>(*this, member));
     everybody_.push_back(member);
@@ -133,6 +141,7 @@ void Swarm::start(size_t member, const std::vector<size_t>& knows) {
   Host& host = *hosts_[member];
   assert(!host.gossip);
   ++host.life;
+  host.is_off = false;
   MemberInfo self = info(member);
   self.incarnation = host.boots++ << 32;
   host.gossip = std::make_unique<Gossip>(config_, std::move(self), host);
@@ -149,6 +158,18 @@ void Swarm::set_lives(size_t member, uint64_t lives) {
 
 void Swarm::kill(size_t member) {
   Host& host = *hosts_[member];
+  for (const auto& [from, used_at] : host.streams_in) {
+    if (now() - used_at < kStreamIdleMax)
+      lan_.lose_stream(from, member, StreamLoss::kBroken, kReconnectDelay);
+  }
+  switch_off(member);
+  host.is_off = false;
+}
+
+void Swarm::switch_off(size_t member) {
+  Host& host = *hosts_[member];
+  host.is_off = true;
+  host.streams_in.clear();
   ++host.life;
   host.gossip.reset();
   host.paused = false;
@@ -212,16 +233,28 @@ void Swarm::transmit(size_t from, const Address& to, Channel channel, std::strin
 
 void Swarm::receive(Lan::Message& message) {
   Host& host = *hosts_[message.to];
-  if (!host.gossip) return;
+  const bool is_datagram = message.channel == Channel::kDatagram;
+  if (!host.gossip) {
+    if (!is_datagram && !host.is_off)
+      lan_.lose_stream(message.from, message.to, StreamLoss::kRefused);
+    return;
+  }
+  if (!is_datagram) host.streams_in[message.from] = now();
   if (!host.paused) {
     hear(message.to, message);
     arm(message.to);
     return;
   }
-  const bool is_datagram = message.channel == Channel::kDatagram;
   if (is_datagram && host.waiting_datagrams == kHeldDatagramsMax) return;
   host.waiting_datagrams += is_datagram;
   host.waiting.push_back(std::move(message));
+}
+
+void Swarm::on_stream_lost(size_t from, size_t to, StreamLoss loss) {
+  const Host& host = *hosts_[from];
+  if (!host.gossip || host.paused) return;
+  host.gossip->on_stream_lost(address_of(to, kPeerPort), loss, now());
+  arm(from);
 }
 
 void Swarm::hear(size_t member, const Lan::Message& message) {

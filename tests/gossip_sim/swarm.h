@@ -40,7 +40,10 @@ class Swarm {
   void start(size_t member, const std::vector<size_t>& knows);
   // What the restart counter says before the next start; 0 when it was lost.
   void set_lives(size_t member, uint64_t lives);
+  // The process ends: the streams to it break, and new ones are refused.
   void kill(size_t member);
+  // The machine falls silent, until the next start.
+  void switch_off(size_t member);
   // A paused member does nothing. What arrives waits in its socket, as much as fits there; on
   // resume its timers run first, then it reads.
   void pause(size_t member);
@@ -72,6 +75,7 @@ class Swarm {
   membership::MemberInfo info(size_t member) const;
   void transmit(size_t from, const Address& to, node::Channel channel, std::string bytes);
   void receive(Lan::Message& message);
+  void on_stream_lost(size_t from, size_t to, membership::StreamLoss loss);
   void hear(size_t member, const Lan::Message& message);
   // Sees to it that the member's next timer fires.
   void arm(size_t member);

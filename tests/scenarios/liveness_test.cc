@@ -21,8 +21,14 @@ void run_quickly(const char* name) {
 
 }  // namespace
 
-TEST_CASE("liveness: a crash is known to all as soon as memberlist's defaults let expect") {
-  run_quickly("detect");
+TEST_CASE("liveness: a killed process is known to all within a second") {
+  run_quickly("kill");
+}
+TEST_CASE("liveness: a silent machine is known to all no later than by serf") {
+  run_quickly("silence");
+}
+TEST_CASE("liveness: a firewall that rejects connections kills nobody") {
+  run_quickly("firewall");
 }
 TEST_CASE("liveness: an update reaches everybody within a second or so") {
   run_quickly("spread");

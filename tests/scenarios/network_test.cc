@@ -22,7 +22,7 @@ struct Endpoint : NetworkEndpoint {
     got.emplace_back(bytes);
     return accepts;
   }
-  void on_stream_lost(const Address&) override { ++lost; }
+  void on_stream_lost(const Address&, membership::StreamLoss) override { ++lost; }
 
   std::vector<std::string> got;
   int lost = 0;

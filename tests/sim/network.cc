@@ -6,6 +6,7 @@
 
 namespace torc::sim {
 
+using membership::StreamLoss;
 using std::chrono::milliseconds;
 
 size_t Network::attach(const Address& address, NetworkEndpoint& endpoint) {
@@ -18,6 +19,12 @@ size_t Network::attach(const Address& address, NetworkEndpoint& endpoint) {
 
 void Network::set_up(size_t endpoint) {
   endpoints_[endpoint].up = true;
+  endpoints_[endpoint].is_unreachable = false;
+}
+
+void Network::set_unreachable(size_t endpoint) {
+  assert(!endpoints_[endpoint].up);
+  endpoints_[endpoint].is_unreachable = true;
 }
 
 void Network::move(size_t endpoint, const Address& address) {
@@ -59,9 +66,13 @@ void Network::send(size_t from, const Address& to, node::Channel channel, std::s
   const auto found = by_address_.find(to);
   if (found == by_address_.end()) {
     ++figures_.lost;
-    if (channel != node::Channel::kDatagram) refuse_stream(from, to);
+    if (channel != node::Channel::kDatagram)
+      tell_loss(from, to, StreamLoss::kBroken, milliseconds(1));
   } else if (channel == node::Channel::kDatagram) {
     send_datagram(from, found->second, std::move(bytes));
+  } else if (Link& rejecting = link(from, found->second); rejecting.rejects) {
+    ++figures_.lost;
+    tell_loss(from, to, StreamLoss::kRefused, latency(rejecting));
   } else if (const std::pair way(from, found->second);
              std::ranges::count(config_.without_streams, way) > 0 ||
              (channel == config_.dead_stream && config_.dead_link.value_or(way) == way)) {
@@ -197,9 +208,12 @@ void Network::deliver_stream(size_t from, size_t to, const StreamPtr& stream,
     // Connection refused or reset, told on the way back; a cut there leaves the sender longer in
     // the dark.
     const bool silent = link(to, from).cuts > 0;
+    const bool is_refused =
+        !silent && !receiver.is_unreachable && receiver.life == stream->receiver_life;
     break_stream(
         from, to, stream,
-        silent ? random_.between(config_.stall_min, config_.stall_max) : latency(link(to, from)));
+        silent ? random_.between(config_.stall_min, config_.stall_max) : latency(link(to, from)),
+        is_refused ? StreamLoss::kRefused : StreamLoss::kBroken);
     return;
   }
   ++figures_.delivered;
@@ -220,24 +234,20 @@ void Network::release_held(size_t from, size_t to, const StreamPtr& stream) {
   }
 }
 
-void Network::break_stream(size_t from, size_t to, const StreamPtr& stream,
-                           Duration until_noticed) {
+void Network::break_stream(size_t from, size_t to, const StreamPtr& stream, Duration until_noticed,
+                           StreamLoss loss) {
   drop(*stream);
   StreamPtr& present = link(from, to).stream(stream->channel);
   if (present != stream) return;  // its sender is dead and cannot be told
   ++figures_.streams_broken;
-  queue_.after(until_noticed, [this, from, to, life = endpoints_[from].life] {
-    if (endpoints_[from].up && endpoints_[from].life == life) {
-      endpoints_[from].sink->on_stream_lost(endpoints_[to].address);
-    }
-  });
+  tell_loss(from, endpoints_[to].address, loss, until_noticed);
   present = nullptr;
 }
 
-void Network::refuse_stream(size_t from, const Address& to) {
-  queue_.after(milliseconds(1), [this, from, to, life = endpoints_[from].life] {
+void Network::tell_loss(size_t from, const Address& to, StreamLoss loss, Duration delay) {
+  queue_.after(delay, [this, from, to, loss, life = endpoints_[from].life] {
     if (endpoints_[from].up && endpoints_[from].life == life) {
-      endpoints_[from].sink->on_stream_lost(to);
+      endpoints_[from].sink->on_stream_lost(to, loss);
     }
   });
 }
@@ -257,6 +267,14 @@ void Network::mend(size_t from, size_t to) {
   }
 }
 
+void Network::reject(size_t from, size_t to, bool rejects) {
+  Link& way = link(from, to);
+  way.rejects = rejects;
+  for (const StreamPtr& stream : way.streams) {
+    if (stream && rejects) break_stream(from, to, stream, latency(way));
+  }
+}
+
 void Network::clog(size_t from, size_t to, Duration delay) {
   link(from, to).clog = delay;
 }
@@ -270,6 +288,7 @@ void Network::mend_all() {
     for (size_t to = 0; to < endpoints_.size(); ++to) {
       Link& way = link(from, to);
       way.clog = Duration(0);
+      way.rejects = false;
       if (way.cuts == 0) continue;
       way.cuts = 1;
       mend(from, to);

@@ -17,6 +17,7 @@
 
 #include "daemon/node/base/env.h"
 #include "membership/address.h"
+#include "membership/stream_loss.h"
 #include "tests/sim/event_queue.h"
 #include "tests/sim/random.h"
 
@@ -64,7 +65,7 @@ class NetworkEndpoint {
   virtual ~NetworkEndpoint() = default;
   // False when the bytes are refused, which breaks a stream.
   virtual bool on_bytes(node::Channel channel, std::string_view bytes) = 0;
-  virtual void on_stream_lost(const Address& peer) = 0;
+  virtual void on_stream_lost(const Address& peer, membership::StreamLoss loss) = 0;
 };
 
 class Network {
@@ -76,8 +77,10 @@ class Network {
   void set_up(size_t endpoint);
   // REQUIRES: it is down, and the address is free.
   void move(size_t endpoint, const Address& address);
-  // Its process died: streams to it break, what is under way to it is lost.
+  // Its process died: streams to it break, what is under way to it is lost, new ones are refused.
   void set_down(size_t endpoint);
+  // Until it is up again its machine is gone, too: no stream is refused. REQUIRES: it is down.
+  void set_unreachable(size_t endpoint);
 
   void send(size_t from, const Address& to, node::Channel channel, std::string bytes);
   // Of one direction, on all its streams.
@@ -86,6 +89,8 @@ class Network {
   // Cuts one direction; cuts of several faults add up.
   void cut(size_t from, size_t to);
   void mend(size_t from, size_t to);
+  // A firewall in one direction: it breaks the streams, and refuses new ones. Datagrams pass.
+  void reject(size_t from, size_t to, bool rejects);
   // Adds to every delay of one direction; zero unclogs.
   void clog(size_t from, size_t to, Duration delay);
   void mend_all();
@@ -109,6 +114,7 @@ class Network {
 
   struct Link {
     uint32_t cuts = 0;
+    bool rejects = false;
     Duration clog{0};
     Instant stalled_until{};
     std::array<StreamPtr, node::kStreams> streams;  // the sender's present ones, or null
@@ -125,14 +131,16 @@ class Network {
   void arrive_stream(size_t from, size_t to, const StreamPtr& stream, std::string bytes);
   void deliver_stream(size_t from, size_t to, const StreamPtr& stream, std::string_view bytes);
   void release_held(size_t from, size_t to, const StreamPtr& stream);
-  void break_stream(size_t from, size_t to, const StreamPtr& stream, Duration until_noticed);
+  void break_stream(size_t from, size_t to, const StreamPtr& stream, Duration until_noticed,
+                    membership::StreamLoss loss = membership::StreamLoss::kBroken);
   void drop(Stream& stream);
-  void refuse_stream(size_t from, const Address& to);
+  void tell_loss(size_t from, const Address& to, membership::StreamLoss loss, Duration delay);
 
   struct Endpoint {
     Address address;
     NetworkEndpoint* sink;
     bool up = false;
+    bool is_unreachable = false;
     uint64_t life = 0;
     Instant bulk_in_until{};
   };

@@ -340,13 +340,13 @@ void SimNode::check_clock(const pb::Envelope& message) {
   }
 }
 
-void SimNode::on_stream_lost(const Address& peer) {
-  input([this, peer] {
+void SimNode::on_stream_lost(const Address& peer, membership::StreamLoss loss) {
+  input([this, peer, loss] {
     record(EventKind::kPeerLost, peer.to_bytes());
     if (world_.trace.verbose()) {
       world_.trace.say(world_.queue.now(), index_, "lost the stream to " + peer.to_string());
     }
-    node_->on_peer_lost(peer, now());
+    node_->on_peer_lost(peer, loss, now());
     after_input();
   });
 }

@@ -143,7 +143,7 @@ class SimNode : public node::Env, public NetworkEndpoint {
 
   // NetworkEndpoint
   bool on_bytes(node::Channel channel, std::string_view bytes) override;
-  void on_stream_lost(const Address& peer) override;
+  void on_stream_lost(const Address& peer, membership::StreamLoss loss) override;
 
   // node::Env
   bool send(const Address& to, node::Channel channel, const pb::Envelope& message) override;
