@@ -614,8 +614,8 @@ void Node::on_storage_done(storage::StorageResult result, Now now) {
 void Node::on_time(Now now) {
   impl_->input(now, [&] { impl_->on_time(); });
 }
-void Node::on_peer_lost(const Address& peer, Now now) {
-  impl_->input(now, [&] { impl_->on_peer_lost(peer); });
+void Node::on_peer_lost(const Address& peer, membership::StreamLoss loss, Now now) {
+  impl_->input(now, [&] { impl_->on_peer_lost(peer, loss); });
 }
 void Node::on_seed_moved(const Address& former, const Address& present, Now now) {
   impl_->input(now, [&] { impl_->on_seed_moved(former, present); });

@@ -18,6 +18,7 @@
 #include "daemon/node/identity/identity.pb.h"
 #include "membership/address.h"
 #include "membership/instant.h"
+#include "membership/stream_loss.h"
 #include "storage/request.h"
 
 namespace torc::node {
@@ -39,7 +40,7 @@ class Node {
   void on_storage_done(storage::StorageResult result, Now now);
   void on_time(Now now);
   // The stream to this address broke or cannot be made; what was sent on it may be lost.
-  void on_peer_lost(const Address& peer, Now now);
+  void on_peer_lost(const Address& peer, membership::StreamLoss loss, Now now);
   // A host name in --join has another address now; `former` is none if it had no address.
   void on_seed_moved(const Address& former, const Address& present, Now now);
   // The addresses that each of NodeConfig::join_names has now. Told now and then.

@@ -88,8 +88,9 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   void on_storage_done(storage::StorageResult& result) { runtime_.complete(result); }
   void on_time();
 
-  void on_peer_lost(const Address& peer) {
+  void on_peer_lost(const Address& peer, membership::StreamLoss loss) {
     if (!is_member()) return;
+    gossip_.on_stream_lost(peer, loss);
     redialer_.on_peer_lost(peer);
     runtime_.parcels.on_peer_lost(peer);
     coordinator_.on_peer_lost(peer);

@@ -318,8 +318,8 @@ void EventLoop::on_foreign_peer(const Address& peer) {
 
 void EventLoop::deliver_lost() {
   if (lost_.empty()) return;
-  for (const Address& peer : std::exchange(lost_, {})) {
-    if (running_) node_->on_peer_lost(peer, now());
+  for (const auto& [peer, loss] : std::exchange(lost_, {})) {
+    if (running_) node_->on_peer_lost(peer, loss, now());
   }
 }
 

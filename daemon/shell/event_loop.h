@@ -94,7 +94,9 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
 
   // Inputs.
   void on_message(pb::Envelope& message) override;
-  void on_lost(const Address& peer) override { lost_.push_back(peer); }
+  void on_lost(const Address& peer, membership::StreamLoss loss) override {
+    lost_.emplace_back(peer, loss);
+  }
   void on_foreign_call(const Address& caller) override;
   void on_foreign_peer(const Address& peer) override;
   void on_command(node::RequestId id, node::Request&& request) override;
@@ -143,7 +145,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
 
   std::vector<std::pair<node::RequestId, node::Reply>> answers_;
   uint64_t disk_bytes_ = 0;  // its size, as last seen
-  std::vector<Address> lost_;
+  std::vector<std::pair<Address, membership::StreamLoss>> lost_;
   std::vector<storage::StorageRequest> storage_requests_;
   std::vector<storage::StorageResult> storage_results_;
   Instant armed_for_ = kNever;

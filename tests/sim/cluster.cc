@@ -169,6 +169,7 @@ void Cluster::crash(size_t i) {
   if (!nodes_[i]->running()) return;
   note(i, "is killed");
   nodes_[i]->crash();
+  network_.set_unreachable(i);
 }
 
 void Cluster::partition(const std::vector<size_t>& group) {

@@ -109,6 +109,7 @@ class Cluster : private SimNodeHost {
   bool is_gone(size_t i) const { return gone_.contains(i); }
   // How often a machine has lost data, and began with an empty disk by itself.
   size_t repairs() const { return repairs_; }
+  // The machine fails, and refuses no connection. SimNode::crash() kills only the process.
   void crash(size_t i);
   // Cuts both ways between the nodes of `group` and all others.
   void partition(const std::vector<size_t>& group);

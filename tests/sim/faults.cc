@@ -159,7 +159,12 @@ void Faults::kill(size_t i) {
     node.stop();
   } else {
     ++figures_.crashes;
-    cluster_.crash(i);
+    if (random_.coin()) {
+      cluster_.crash(i);
+    } else {
+      cluster_.note(i, "is killed, and its port refuses connections");
+      node.crash();
+    }
   }
   const Duration down = random_.coin() ? random_.between(milliseconds(5), milliseconds(400))
                                        : random_.between(milliseconds(400), seconds(6));
@@ -173,14 +178,21 @@ void Faults::kill(size_t i) {
 void Faults::partition() {
   ++figures_.partitions;
   const Links links = pick_links();
-  std::string text = "cut:";
+  const uint64_t dice = random_.below(10);
+  const bool rejects = dice < 3;
+  const bool cuts = dice > 0;
+  std::string text = !rejects ? "cut:" : cuts ? "cut and rejected:" : "streams rejected:";
   for (const auto& [from, to] : links) {
-    cluster_.network().cut(from, to);
+    if (rejects) cluster_.network().reject(from, to, true);
+    if (cuts) cluster_.network().cut(from, to);
     text += " " + std::to_string(from + 1) + ">" + std::to_string(to + 1);
   }
   cluster_.note(kNoNode, text);
-  later(random_.between(milliseconds(50), seconds(6)), [this, links] {
-    for (const auto& [from, to] : links) cluster_.network().mend(from, to);
+  later(random_.between(milliseconds(50), seconds(6)), [this, links, rejects, cuts] {
+    for (const auto& [from, to] : links) {
+      if (rejects) cluster_.network().reject(from, to, false);
+      if (cuts) cluster_.network().mend(from, to);
+    }
     cluster_.note(kNoNode, "a cut is mended");
   });
 }

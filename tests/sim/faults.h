@@ -18,7 +18,7 @@ namespace torc::sim {
 
 enum class FaultKind : uint32_t {
   kCrash,        // one node, sometimes most or all of them; killed, sometimes stopped
-  kPartition,    // one node alone, two halves, or one direction of some links
+  kPartition,    // one node alone, two halves, or one way of some links; silent or rejecting
   kLoss,         // of datagrams; streams break
   kDuplicate,    // of datagrams
   kReorder,      // of datagrams
