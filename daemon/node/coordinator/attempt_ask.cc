@@ -263,6 +263,7 @@ void Attempt::grant(Copy&& base, const RunFacts& facts) {
 }
 
 void Attempt::fetch_value(const Copy& copy) {
+  if (asked() != nullptr && !commands_.front().requester->wants_values()) return give_back();
   // This daemon's own reads do not get lost; to read elsewhere, too, would make all of them slower.
   const bool is_large = runtime_.is_large(copy.bytes);
   bool is_coming = false;

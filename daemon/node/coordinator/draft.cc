@@ -72,7 +72,8 @@ Draft::Draft(std::string_view key, const Copy& base, const RunFacts& facts, Run&
 
 Outcome Draft::run(const Command& command) {
   if (command.as<GetRequest>() != nullptr) {
-    must_store_ |= command.settling == Command::Settling::kFence;
+    is_fenced_ |= command.settling == Command::Settling::kFence;
+    must_store_ |= is_fenced_;
     if (command.settling != Command::Settling::kNone) checkpoint();
     return get(command);
   }
@@ -85,7 +86,7 @@ Outcome Draft::run(const Command& command) {
     if (log_.base == command.commits) return {PutReply{}};
     if (log_.forgotten >= command.commits)
       return {ErrorReply{ErrorReply::kTimeout, "outcome unknown: the decision is forgotten"}};
-    if (base_.bytes != 0) return {PutReply{.existed = true}};
+    if (base_.bytes != 0 || is_fenced_) return {PutReply{.existed = true}};
   }
   return put(*command.as<PutRequest>());
 }
@@ -208,9 +209,10 @@ void Draft::note_write(bool has_changed, uint64_t made) {
 }
 
 // All commands of an attempt wait at the same time, so a read can count as the first, unless it
-// has a place in a pipeline.
+// has a place in a pipeline, or is to tell what stays.
 Outcome Draft::get(const Command& command) {
-  if (command.place == 0 || !run_.has_effect) return get(command, base_);
+  if ((command.place == 0 && command.settling == Command::Settling::kNone) || !run_.has_effect)
+    return get(command, base_);
   if (!has_value_) run_.need = Run::Need::kValue;
   Copy present{encode()};
   present.bytes = present.record.size();

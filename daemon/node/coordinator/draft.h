@@ -62,6 +62,7 @@ class Draft {
   bool has_value_;  // else only the head of the base is here
   bool is_causal_;
   bool must_store_ = false;
+  bool is_fenced_ = false;
   bool may_checkpoint_ = false;
   uint64_t work_ = 0;
   size_t answer_bytes_ = 0;

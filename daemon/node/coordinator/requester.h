@@ -23,6 +23,8 @@ class Requester : public std::enable_shared_from_this<Requester> {
   virtual ~Requester() = default;
   virtual void on_outcome(uint32_t place, Outcome& outcome) = 0;
   virtual void on_grant(uint32_t /*place*/, Grant& /*grant*/) {}
+  // False: its asks need fetch no large value any more.
+  virtual bool wants_values() const { return true; }
 };
 
 // Counts the commands that are under way, so that many take neither all memory nor a whole turn.

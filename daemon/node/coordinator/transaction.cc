@@ -166,8 +166,12 @@ void Transaction::on_grant(uint32_t place, Grant& grant) {
     part.ballot = grant.facts.ballot;
     part.epoch = grant.epoch;
   }
-  count(part, grant.base.record.size());
-  run_->keys[place] = {part.key, std::move(grant.base), grant.facts};
+  if (!has_failed_) {
+    // It is fetched once, and stored in the intent.
+    extend(4 * carrying_time(grant.base.record.size()));
+    count(part, grant.base.record.size());
+    run_->keys[place] = {part.key, std::move(grant.base), grant.facts};
+  }
   fill();
 }
 
@@ -243,20 +247,32 @@ void Transaction::lock_others() {
   for (const auto& names : run_->others) {
     for (const std::string& name : names) all.try_emplace(name, Part{name, true}, KeyRun());
   }
+  if (all.size() - parts_.size() >= Window::kCommandsMax)
+    extend((all.size() - parts_.size()) * kTimePerKey);
   parts_.clear();
   run_->keys.clear();
+  size_t key_bytes = 0;
   for (auto& [name, both] : all) {
+    key_bytes += name.size();
     parts_.push_back(both.first);
     run_->keys.push_back(std::move(both.second));
   }
   asked_ = parts_.size();
   end_.is_shared |= clients_.size() > 1;
   lease_ = lease_for(parts_.size());
-  if (parts_.size() > TransactionRequest::kKeysMax)
-    fail(ErrorReply{ErrorReply::kTooBig, "the transaction would use more than 100,000 keys"});
+  if (parts_.size() > TransactionRequest::kKeysMax ||
+      key_bytes > TransactionRequest::kKeyBytesMax) {
+    fail(ErrorReply{ErrorReply::kTooBig,
+                    "the transaction would use more than 100,000 keys, or 8 MiB of them"});
+  }
   if (runtime_.now.at >= locking_until_)
     fail(ErrorReply{ErrorReply::kUnavailable, "nothing has happened: it finds ever more keys"});
   begin(Step::kLock);
+}
+
+void Transaction::extend(Duration more) {
+  deadline_ += more;
+  locking_until_ += more;
 }
 
 void Transaction::count(Part& part, size_t bytes) {
@@ -448,7 +464,9 @@ void Transaction::fail(std::optional<ErrorReply> error, bool may_pass) {
   has_failed_ = true;
   if (!error || (end_.error && !end_.may_pass)) return;
   end_.error = as_refusal(*std::move(error));
-  end_.may_pass = may_pass;
+  // Later clients may have time left.
+  end_.may_pass = may_pass || (end_.error->code == ErrorReply::kUnavailable &&
+                               runtime_.now.at + kCommitTimeMin >= deadline_);
   end_.is_shared |= clients_.size() > 1 && end_.error->code != ErrorReply::kUnavailable;
 }
 

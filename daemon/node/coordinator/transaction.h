@@ -29,6 +29,9 @@ class Transaction final : public Requester {
     bool is_shared = false;             // it may not be each client's
   };
 
+  // A large one has so much more time.
+  static constexpr Duration kTimePerKey = std::chrono::microseconds(200);
+
   // REQUIRES: all clients have one level.
   Transaction(CoordinatorContext& context, std::vector<Client> clients,
               std::function<void(const End&)> on_end);
@@ -44,6 +47,7 @@ class Transaction final : public Requester {
 
   void on_outcome(uint32_t place, Outcome& outcome) override;
   void on_grant(uint32_t place, Grant& grant) override;
+  bool wants_values() const override { return !has_failed_; }
 
  private:
   enum class Step : uint8_t { kLook, kLock, kRun, kStore, kValidate, kCommit, kResolve };
@@ -71,6 +75,7 @@ class Transaction final : public Requester {
   void end_locking();
   // Those that a run has found it needs.
   void lock_others();
+  void extend(Duration more);
   void count(Part& part, size_t bytes);
   void forget(size_t place);
   void renew_later();
@@ -92,7 +97,7 @@ class Transaction final : public Requester {
   CoordinatorContext& context_;
   Runtime& runtime_;
   std::vector<Client> clients_;
-  const Instant deadline_;
+  Instant deadline_;
   std::function<void()> on_locked_;
   std::function<void(const End&)> on_end_;
   std::vector<Part> parts_;  // by key

@@ -23,14 +23,14 @@ size_t bytes_of(const TransactionRequest& request) {
 }  // namespace
 
 void TransactionQueue::on_request(RequestId id, TransactionRequest request, Instant deadline) {
-  constexpr Duration kTimePerKey = std::chrono::microseconds(200);
   for (const TransactionRequest::Key& key : request.keys) {
     auto refusal = refusal_of_level(runtime_, context_.cluster, key.name, request.level);
     if (refusal) return runtime_.answer(id, *std::move(refusal));
   }
   const size_t bytes = bytes_of(request);
   if (deadline == Instant()) deadline = runtime_.now.at + request_timeout(*context_.cluster.view);
-  if (request.keys.size() >= Window::kCommandsMax) deadline += request.keys.size() * kTimePerKey;
+  if (request.keys.size() >= Window::kCommandsMax)
+    deadline += request.keys.size() * Transaction::kTimePerKey;
   deadline += 4 * carrying_time(bytes);
 
   const bool watches = std::ranges::any_of(

@@ -21,6 +21,7 @@ std::string reach_key(std::string_view name, const Caller& caller, Keyspace& key
     return "TOOBIG one step can have at most " + std::to_string(TransactionRequest::kKeysMax) +
            " keys";
   }
+  keyspace.work += name.size();  // which bounds their memory, too
   auto& [kept, key] = *keyspace.lacking.try_emplace(std::string(name)).first;
   key.name = kept;
   return {};
