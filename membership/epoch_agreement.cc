@@ -19,7 +19,6 @@ bool EpochAgreement::resume(std::string_view bytes) {
 void EpochAgreement::set_topology(TopologyPtr topology, Instant now) {
   now_ = now;
   topology_ = std::move(topology);
-  voters_ = voters(*topology_);
   if (acceptor_.epoch() < deciding()) {
     // Promises for a decided epoch no longer matter.
     acceptor_ = Acceptor(deciding());
@@ -32,12 +31,13 @@ void EpochAgreement::set_topology(TopologyPtr topology, Instant now) {
   wake_at_ = kNever;
 }
 
-bool EpochAgreement::is_voter(NodeId id) const {
-  return std::binary_search(voters_.begin(), voters_.end(), id);
+bool EpochAgreement::takes_part(NodeId id) const {
+  const pb::TopologyMember* const member = topology_->find(id);
+  return member != nullptr && may_vote(*member);
 }
 
 bool EpochAgreement::may_propose() const {
-  return topology_ != nullptr && !abstaining_ && is_voter(self_) && phase() == Phase::kIdle &&
+  return topology_ != nullptr && !abstaining_ && takes_part(self_) && phase() == Phase::kIdle &&
          acceptor_.epoch() == deciding();
 }
 
@@ -66,7 +66,7 @@ void EpochAgreement::on_message(NodeId from, const pb::Agreement& message, Insta
     if (is_request) env_.elsewhere(from, message.epoch() - 1, message.previous_digest());
     return;
   }
-  if (!is_voter(from)) return;
+  if (!takes_part(from)) return;
   if (is_request) {
     if (ballot.proposer == from) on_request(from, message);
   } else if (ballot == proposer_.ballot()) {
@@ -78,7 +78,7 @@ void EpochAgreement::on_message(NodeId from, const pb::Agreement& message, Insta
 // ---- The voter ----
 
 void EpochAgreement::on_request(NodeId from, const pb::Agreement& request) {
-  if (!is_voter(self_)) return;
+  if (!takes_part(self_)) return;
   pb::Agreement answer = vote(request);
   const bool binds =
       answer.kind() == pb::Agreement::PROMISED || answer.kind() == pb::Agreement::ACCEPTED;
@@ -166,10 +166,10 @@ void EpochAgreement::propose(TopologyPtr own, Instant now) {
   assert(own == nullptr || fits(own->record()));
   now_ = now;
   if (own != nullptr && own->body().forced()) {
-    std::vector<NodeId> left = survivors(voters_, *own);
+    std::vector<NodeId> left = survivors(electorate(*topology_), *own);
     proposer_.begin(std::move(left), Proposer::Quorum::kAll, std::move(own));
   } else {
-    proposer_.begin(voters_, Proposer::Quorum::kMajority, std::move(own));
+    proposer_.begin(voters(*topology_), Proposer::Quorum::kMajority, std::move(own));
   }
   start_round();
   drain_own_mail();

@@ -56,17 +56,19 @@ class EpochAgreement {
   // While set, this voter neither votes nor proposes.
   void set_abstaining(bool abstaining) { abstaining_ = abstaining; }
 
-  // Whether this daemon may propose now: a voter that does not abstain, with nothing running.
+  // Whether this daemon may propose now: it may vote and does not abstain, and nothing runs.
   bool may_propose() const;
   // Proposes `own` as the next epoch; with null, completes an agreement that another proposer
   // began. Continues until an epoch is decided or withdraw() is called; the topology set next shows
-  // the outcome. A forced record is decided by all voters that it still names, and only they are
-  // asked. REQUIRES: may_propose(); `own` follows the current topology and names this daemon.
+  // the outcome. A forced record is decided by all voters and standbys that it still names, and
+  // only they are asked. REQUIRES: may_propose(); `own` follows the current topology and names this
+  // daemon.
   void propose(TopologyPtr own, Instant now);
   // Ends the proposal. False: the proposed record may still be decided.
   bool withdraw();
 
-  // `from` is the envelope's. Ignores invalid and old messages, and those not between voters.
+  // `from` is the envelope's. Ignores invalid and old messages, and those of members that may not
+  // vote.
   void on_message(NodeId from, const pb::Agreement& message, Instant now);
   void on_persisted(Instant now);
   void on_time(Instant now);
@@ -86,7 +88,7 @@ class EpochAgreement {
     pb::Agreement message;
   };
 
-  bool is_voter(NodeId id) const;
+  bool takes_part(NodeId id) const;
   uint64_t deciding() const { return topology_->epoch() + 1; }
   pb::Agreement message(pb::Agreement::Kind kind, Ballot ballot) const;
 
@@ -111,7 +113,6 @@ class EpochAgreement {
   AgreementEnv& env_;
   Instant now_{};  // of the running call
   TopologyPtr topology_;
-  std::vector<NodeId> voters_;  // of topology_, ordered
   bool abstaining_ = false;
 
   Acceptor acceptor_;

@@ -23,7 +23,7 @@ void Proposer::start_round(Ballot ballot) {
 }
 
 bool Proposer::on_promised(NodeId from, Ballot accepted, TopologyPtr value) {
-  if (phase_ != Phase::kPreparing || !is_voter(from)) return false;
+  if (phase_ != Phase::kPreparing || !is_asked(from)) return false;
   yes_.insert(from);
   if (accepted > value_ballot_) {
     value_ballot_ = accepted;
@@ -41,7 +41,7 @@ bool Proposer::on_promised(NodeId from, Ballot accepted, TopologyPtr value) {
 }
 
 bool Proposer::on_accepted(NodeId from) {
-  if (phase_ != Phase::kAccepting || !is_voter(from)) return false;
+  if (phase_ != Phase::kAccepting || !is_asked(from)) return false;
   yes_.insert(from);
   if (!has_quorum()) return false;
   phase_ = Phase::kDecided;
@@ -73,8 +73,9 @@ std::map<NodeId, Proposer::Holdout> Proposer::holdouts() const {
 }
 
 bool Proposer::has_quorum() const {
-  return quorum_ == Quorum::kAll ? yes_.size() == voters_.size()
-                                 : yes_.size() >= majority_of(voters_.size());
+  const auto votes =
+      static_cast<size_t>(std::ranges::count_if(yes_, [this](NodeId id) { return is_voter(id); }));
+  return votes >= (quorum_ == Quorum::kAll ? voters_.size() : majority_of(voters_.size()));
 }
 
 bool Proposer::is_voter(NodeId id) const {

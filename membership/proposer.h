@@ -66,6 +66,8 @@ class Proposer {
  private:
   bool has_quorum() const;
   bool is_voter(NodeId id) const;
+  // A standby that proposes answers itself, too, though that is no vote.
+  bool is_asked(NodeId id) const { return is_voter(id) || id == ballot_.proposer; }
 
   Phase phase_ = Phase::kIdle;
   std::vector<NodeId> voters_;  // ordered

@@ -84,6 +84,14 @@ std::string removed_error(const Topology& topology) {
   return {};
 }
 
+std::vector<NodeId> ids_where(const Topology& topology, bool (*holds)(const pb::TopologyMember&)) {
+  std::vector<NodeId> result;
+  for (const pb::TopologyMember& member : topology.body().members()) {
+    if (holds(member)) result.push_back({member.id()});
+  }
+  return result;
+}
+
 }  // namespace
 
 std::expected<std::shared_ptr<const Topology>, std::string> Topology::decode(
@@ -169,9 +177,13 @@ pb::TopologyBody Topology::next_body() const {
   return next;
 }
 
-bool is_voter(const pb::TopologyMember& member) {
+bool may_vote(const pb::TopologyMember& member) {
   if (member.out()) return false;
   return member.role() == pb::ACTIVE || (member.role() == pb::LEAVING && !member.has_no_vote());
+}
+
+bool is_voter(const pb::TopologyMember& member) {
+  return may_vote(member) && !member.standby();
 }
 
 bool is_out(const pb::TopologyMember& member) {
@@ -191,11 +203,11 @@ uint32_t share_of(const pb::TopologyMember& member) {
 }
 
 std::vector<NodeId> voters(const Topology& topology) {
-  std::vector<NodeId> result;
-  for (const pb::TopologyMember& member : topology.body().members()) {
-    if (is_voter(member)) result.push_back({member.id()});
-  }
-  return result;
+  return ids_where(topology, is_voter);
+}
+
+std::vector<NodeId> electorate(const Topology& topology) {
+  return ids_where(topology, may_vote);
 }
 
 bool holds_for_most_voters(const Topology& topology, const std::function<bool(NodeId)>& holds) {
@@ -203,9 +215,9 @@ bool holds_for_most_voters(const Topology& topology, const std::function<bool(No
   return static_cast<size_t>(std::ranges::count_if(all, holds)) >= majority_of(all.size());
 }
 
-std::vector<NodeId> survivors(const std::vector<NodeId>& voters, const Topology& after) {
+std::vector<NodeId> survivors(const std::vector<NodeId>& members, const Topology& after) {
   std::vector<NodeId> result;
-  std::ranges::copy_if(voters, std::back_inserter(result),
+  std::ranges::copy_if(members, std::back_inserter(result),
                        [&after](NodeId id) { return after.find(id) != nullptr; });
   return result;
 }

@@ -58,8 +58,10 @@ class Topology {
   pb::TopologyBody body_;
 };
 
-// Whether this member votes on the next epoch: active members do, and leaving ones that had a vote,
-// unless they are out.
+// Active members may vote, and leaving ones that could before, unless they are out. Each of them
+// can propose an epoch, and has to agree to a forced one.
+bool may_vote(const pb::TopologyMember& member);
+// It may vote, and is no standby. A majority of these decides the next epoch.
 bool is_voter(const pb::TopologyMember& member);
 // It is out, and not on its way back.
 bool is_out(const pb::TopologyMember& member);
@@ -75,7 +77,9 @@ constexpr size_t majority_of(size_t count) {
 // Ordered by id.
 std::vector<NodeId> voters(const Topology& topology);
 bool holds_for_most_voters(const Topology& topology, const std::function<bool(NodeId)>& holds);
-// The `voters` that `after` still names.
-std::vector<NodeId> survivors(const std::vector<NodeId>& voters, const Topology& after);
+// The voters and the standbys, ordered by id.
+std::vector<NodeId> electorate(const Topology& topology);
+// Those of `members` that `after` still names.
+std::vector<NodeId> survivors(const std::vector<NodeId>& members, const Topology& after);
 
 }  // namespace torc::membership

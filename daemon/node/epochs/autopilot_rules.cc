@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <iterator>
 #include <set>
 #include <tuple>
 #include <utility>
@@ -17,6 +18,22 @@ namespace {
 
 using StepKind = EpochChange::Steering::Kind;
 using State = MemberFacts::State;
+
+// The members that are to get a vote, or to give theirs up.
+std::vector<NodeId> misplaced_votes(const ClusterView& view, const Situation& situation) {
+  const membership::Topology& topology = view.topology();
+  const auto is_down = [&](NodeId id) {
+    const MemberFacts& facts = situation.members.at(id);
+    if (topology.find(id)->standby()) return facts.state != State::kUp || !facts.is_fit;
+    return facts.state == State::kDown && facts.lasted >= kVoteAfter;
+  };
+  std::vector<NodeId> misplaced;
+  std::ranges::set_symmetric_difference(
+      membership::voters(topology),
+      membership::choose_voters(topology.body(), membership::may_vote, is_down),
+      std::back_inserter(misplaced), std::less());
+  return misplaced;
+}
 
 class Rules {
  public:
@@ -74,6 +91,8 @@ class Rules {
       return facts(step.steering.members.front()).lasted;
     });
     std::vector<Step> steps;
+    if (std::vector<NodeId> misplaced = misplaced_votes(view_, situation_); !misplaced.empty())
+      steps.push_back({.steering = {StepKind::kVote, std::move(misplaced)}});
     if (!newcomers.empty()) steps.push_back(drop_of(newcomers));
     steps.insert(steps.end(), ins.begin(), ins.end());
     steps.insert(steps.end(), outs.begin(), outs.end());
@@ -84,10 +103,10 @@ class Rules {
   // Two voters could not lose another, so a newcomer takes the vote of the third at once. An heir
   // cannot: it takes that of the member which it replaces.
   std::optional<NodeId> next_voter() const {
-    if (membership::voters(view_.topology()).size() > 3) return std::nullopt;
+    if (membership::electorate(view_.topology()).size() > 3) return std::nullopt;
     for (const pb::TopologyMember& member : body_.members()) {
       const auto is_former = [&](const pb::TopologyMember& other) {
-        return membership::is_voter(other) && are_doubles(other, member);
+        return membership::may_vote(other) && are_doubles(other, member);
       };
       if (member.role() == pb::JOINING && is_up({member.id()}) &&
           std::ranges::none_of(body_.members(), is_former)) {
@@ -120,10 +139,10 @@ class Rules {
     const StepKind kind = step.steering.kind;
     const NodeId id = step.steering.members.front();
     if (kind == StepKind::kOut && body_.parameters().out_after_ms() == 0) return Guard::kNever;
-    if (kind != StepKind::kDrop && hold_left(view_, situation_.now_ms) > step.due_in)
-      return Guard::kHold;
+    const bool moves_share = kind == StepKind::kOut || kind == StepKind::kIn;
+    if (moves_share && hold_left(view_, situation_.now_ms) > step.due_in) return Guard::kHold;
     if (!has_voters(view_.topology())) return Guard::kVoters;
-    if (kind == StepKind::kDrop) return Guard::kNone;
+    if (!moves_share) return Guard::kNone;
     if (kind == StepKind::kIn) return facts(id).is_fit ? Guard::kNone : Guard::kUnfit;
     if (is_outage()) return Guard::kOutage;
     if (!have_all_partitions_a_majority()) return Guard::kOwners;
@@ -183,7 +202,15 @@ class Rules {
     const placement::RackRule then(running, replication);
     const bool has_racks =
         then.count >= std::min(now.count, replication) && then.row_owners >= now.row_owners;
-    return has_racks ? Guard::kNone : Guard::kRacks;
+    if (!has_racks) return Guard::kRacks;
+    // With no rack to spare, the copies stay in the rack of this member.
+    const auto in_rack = [&](const std::vector<placement::RingMember>& members) {
+      return std::ranges::count(members, view_.topology().find(going)->rack(),
+                                &placement::RingMember::rack);
+    };
+    const bool floods =
+        now.count > 1 && now.count <= replication && 2 * in_rack(running) < in_rack(all);
+    return floods ? Guard::kRackDown : Guard::kNone;
   }
 
   bool receives(NodeId id) const {
@@ -195,15 +222,20 @@ class Rules {
 
   // The guards that need the epoch which the step would make.
   void check_result(Step& step) const {
-    const SealedTopology topology = next_epoch(view_, {.steering = step.steering});
+    EpochChange change{.steering = step.steering};
+    for (const auto& [id, member] : situation_.members) {
+      if (is_down(id)) change.down.insert(id);
+    }
+    const SealedTopology topology = next_epoch(view_, change);
     const auto next = topology ? ClusterView::build(*topology) : std::unexpected(topology.error());
-    if (!next || loses_copies(**next)) {
+    const bool moves_data = step.steering.kind != StepKind::kVote;
+    if (!next || (moves_data && loses_copies(**next))) {
       step.held_by = Guard::kMembers;
     } else if (!has_voters((*next)->topology())) {
       step.held_by = Guard::kVoters;
     } else if (!service_lost(view_, **next, [this](NodeId id) { return !is_down(id); }).empty()) {
       step.held_by = Guard::kOwners;
-    } else if (step.steering.kind != StepKind::kDrop) {
+    } else if (moves_data && step.steering.kind != StepKind::kDrop) {
       step.culprits = without_room(**next);
       if (!step.culprits.empty()) step.held_by = Guard::kRoom;
     }
@@ -254,7 +286,8 @@ std::optional<Step> next_step(const ClusterView& view, const Situation& situatio
         const State state = situation.members.at({member.id()}).state;
         return state != (membership::is_out(member) ? State::kUp : State::kDown);
       });
-  return is_as_wanted ? std::nullopt : Rules(view, situation).next();
+  if (is_as_wanted && misplaced_votes(view, situation).empty()) return std::nullopt;
+  return Rules(view, situation).next();
 }
 
 std::optional<Duration> hold_left(const ClusterView& view, std::optional<int64_t> now_ms) {

@@ -3,6 +3,8 @@
 //
 //   drop  newcomers that have died before they owned anything, and dead members without data, under
 //         every policy
+//   vote  a standby takes the vote of a dead member of its rack, or a rack has more votes than its
+//         due, as an earlier release left them; under every policy
 //   in    a member that is out has run for a while: it takes its share back
 //   out   a member has been down for `out-after`: its copies are made again on the others
 #pragma once
@@ -22,6 +24,7 @@ namespace torc::node {
 // A dead newcomer keeps its place for as long as a reboot takes, unless requests fail for it.
 constexpr Duration kDropAfter = std::chrono::seconds(60);
 constexpr Duration kDropInOutageAfter = std::chrono::seconds(2);
+constexpr Duration kVoteAfter = std::chrono::seconds(10);
 constexpr Duration kInAfter = std::chrono::seconds(10);
 
 // What the daemon that decides knows of a member.
@@ -41,16 +44,17 @@ struct Situation {
 
 enum class Guard : uint8_t {
   kNone,
-  kNever,    // by the policy no member goes out
-  kHold,     // of an operator
-  kVoters,   // no majority of them runs
-  kOutage,   // over a third of the owners is down, which is more likely the network
-  kOwners,   // no majority of some partition's owners serves
-  kMembers,  // too few run for the replication
-  kRacks,    // likewise
-  kRoom,     // on the disks that would get the data
-  kUnfit,    // the member that is to come back
-  kTurn,     // the data of another member that went out is still moving
+  kNever,     // by the policy no member goes out
+  kHold,      // of an operator
+  kVoters,    // no majority of them runs
+  kOutage,    // over a third of the owners is down, which is more likely the network
+  kOwners,    // no majority of some partition's owners serves
+  kMembers,   // too few run for the replication
+  kRacks,     // likewise
+  kRackDown,  // most of its rack is down, and the rest would get all its copies
+  kRoom,      // on the disks that would get the data
+  kUnfit,     // the member that is to come back
+  kTurn,      // the data of another member that went out is still moving
 };
 
 struct Step {

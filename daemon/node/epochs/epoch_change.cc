@@ -86,6 +86,9 @@ class Application {
         case EpochChange::Steering::Kind::kDrop:
           drop(steered);
           break;
+        case EpochChange::Steering::Kind::kVote:
+          steered.set_standby(!steered.standby());
+          break;
       }
     }
   }
@@ -264,13 +267,13 @@ class Application {
   std::string error_;
 };
 
-// Force needs the agreement of all remaining voters.
+// Force needs the agreement of all remaining voters and standbys.
 std::string force_objection(const membership::Topology& before,
                             const std::vector<std::string>& removes,
                             const std::function<Liveness(NodeId)>& liveness_of) {
   const std::set<NodeId> lost = lost_members(before.body(), removes);
   for (const pb::TopologyMember& member : before.body().members()) {
-    if (!membership::is_voter(member) || lost.contains({member.id()})) continue;
+    if (!membership::may_vote(member) || lost.contains({member.id()})) continue;
     if (const Liveness now = liveness_of(NodeId{member.id()}); now != Liveness::kAlive) {
       const bool is_former = before.find(member.name()) != &member;
       return (is_former ? "the former " : "") + called(member.name()) + " is " +
@@ -283,22 +286,20 @@ std::string force_objection(const membership::Topology& before,
 }
 
 // Without a majority that lives nothing can be agreed on afterwards.
-std::string leave_objection(const membership::Topology& before, const ChangeSteps& steps,
-                            const std::function<Liveness(NodeId)>& liveness_of) {
-  size_t left = 0;
+std::string majority_objection(const membership::Topology& before, const ChangeSteps& steps,
+                               const std::function<Liveness(NodeId)>& liveness_of) {
+  const auto is_down = [&](NodeId id) { return !is_live(liveness_of(id)); };
+  // Without a majority now, a new rack is not what stops the agreement.
+  if (steps.leaves.empty() && !membership::holds_for_most_voters(before, std::not_fn(is_down)))
+    return {};
+  const std::set<NodeId> left = voters_after(before, steps, is_down);
   std::vector<std::string> down;
-  for (const pb::TopologyMember& member : before.body().members()) {
-    const auto goes = [&](const std::vector<std::string>& names) {
-      return std::ranges::find(names, member.name()) != names.end();
-    };
-    if (!membership::takes_data(member)) continue;
-    if (goes(steps.leaves) || goes(steps.removes)) continue;
-    ++left;
-    if (!is_live(liveness_of(NodeId{member.id()}))) down.push_back(member.name());
+  for (const NodeId voter : left) {
+    if (is_down(voter)) down.push_back(before.find(voter)->name());
   }
-  if (left == 0 || left - down.size() >= membership::majority_of(left)) return {};
-  return "of the " + std::to_string(left) +
-         " members that would be left too many are dead: " + list_of(std::move(down)) +
+  if (left.empty() || left.size() - down.size() >= membership::majority_of(left.size())) return {};
+  return "of the " + std::to_string(left.size()) +
+         " voters that would be left too many are dead: " + list_of(std::move(down)) +
          "; remove or replace them first";
 }
 
@@ -362,6 +363,21 @@ void finish_roles(pb::TopologyBody& body) {
   for (const NodeId id : gone) erase_member(body, id);
 }
 
+std::set<NodeId> voters_after(const membership::Topology& before, const ChangeSteps& steps,
+                              const membership::IsDown& is_down) {
+  pb::TopologyBody body;
+  *body.mutable_members() = before.body().members();
+  for (pb::TopologyMember& member : *body.mutable_members()) {
+    for (const auto* const names : {&steps.leaves, &steps.removes}) {
+      if (std::ranges::count(*names, member.name()) > 0) member.set_role(pb::LEAVING);
+    }
+    for (const ChangeSteps::Rack& step : steps.racks) {
+      if (step.name == member.name()) member.set_rack(step.rack);
+    }
+  }
+  return membership::future_voters(body, is_down);
+}
+
 std::string liveness_objection(const membership::Topology& before, const EpochChange& change,
                                const std::function<Liveness(NodeId)>& liveness_of) {
   const auto liveness = [&](const std::string& name) -> std::optional<Liveness> {
@@ -381,8 +397,8 @@ std::string liveness_objection(const membership::Topology& before, const EpochCh
              ", so it cannot leave; replace or remove it";
     }
   }
-  if (!change.steps.leaves.empty()) {
-    std::string objection = leave_objection(before, change.steps, liveness_of);
+  if (!change.steps.leaves.empty() || !change.steps.racks.empty()) {
+    std::string objection = majority_objection(before, change.steps, liveness_of);
     if (!objection.empty()) return objection;
   }
   for (const std::string& name : change.steps.removes) {

@@ -15,6 +15,7 @@
 #include "daemon/node/base/partition_set.h"
 #include "membership/gossip.h"
 #include "membership/topology.h"
+#include "membership/votes.h"
 
 namespace torc::node {
 
@@ -47,6 +48,7 @@ struct EpochChange {
       kOut,   // the members give up their shares and votes
       kIn,    // they take them back
       kDrop,  // they were joining and own nothing, or are members without data
+      kVote,  // the voters among them become standbys, and the standbys voters
     };
     Kind kind = Kind::kOut;
     std::vector<NodeId> members{};
@@ -58,9 +60,11 @@ struct EpochChange {
   // These change the transition of this id, while it runs. REQUIRES: one of them, and nothing
   // above.
   uint64_t transition = 0;
-  PartitionSet copied{};    // all receivers hold their copies of these: their new owners take over
-  bool abort = false;       // what has not moved stays where it is
-  std::set<NodeId> down{};  // for an abort: see rename_doubles()
+  PartitionSet copied{};  // all receivers hold their copies of these: their new owners take over
+  bool abort = false;     // what has not moved stays where it is
+
+  // Added by the proposer to any change: see assign_votes() and rename_doubles().
+  std::set<NodeId> down{};
 
   // REQUIRES: nothing else.
   std::optional<MigrationSettings> migration{};
@@ -89,10 +93,14 @@ void activate(pb::TopologyMember& member);
 // No data moves any more: who joined is active, who left is gone.
 void finish_roles(pb::TopologyBody& body);
 
-// Why members with this liveness must not agree to the change: the dead do not leave, nor the
-// living if too few of them stay; the living are not removed or replaced; by force, all the others
-// live. Empty when nothing speaks against it.
-// Says nothing of members that are unknown.
+// The voters once the steps are made, and their data has moved.
+std::set<NodeId> voters_after(const membership::Topology& before, const ChangeSteps& steps,
+                              const membership::IsDown& is_down);
+
+// Why members with this liveness must not agree to the change: the dead do not leave, and a
+// majority of the votes stays with the living; the living are not removed or replaced; by force,
+// all the others live. Empty when nothing speaks against it. Says nothing of members that are
+// unknown.
 std::string liveness_objection(const membership::Topology& before, const EpochChange& change,
                                const std::function<membership::Liveness(NodeId)>& liveness_of);
 // The same in the epoch of this daemon, with the liveness that it knows.

@@ -26,7 +26,7 @@ void EpochProposer::propose(Proposal proposal) {
     kind = Kind::kRefused;  // the others should not change the topology, either
   } else if (membership::is_dataless(*self)) {
     wrong = "this daemon is a member without data, and has no vote; ask another member";
-  } else if (!membership::is_voter(*self)) {
+  } else if (!membership::may_vote(*self)) {
     wrong = std::string("this daemon has no vote yet; ask another member. If all are lost, ") +
             (runtime_.config.repairs.empty() ? "torc salvage reads the keys that it has got"
                                              : "its folder lost-store may hold the keys") +
@@ -90,7 +90,11 @@ void EpochProposer::drop_stale_joins() {
 SealedTopology EpochProposer::make(const EpochChange& change) const {
   std::string objection = liveness_objection(cluster_, change);
   if (!objection.empty()) return std::unexpected(std::move(objection));
-  return next_epoch(*cluster_.view, change);
+  EpochChange informed = change;
+  for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
+    if (!cluster_.is_live({member.id()})) informed.down.insert({member.id()});
+  }
+  return next_epoch(*cluster_.view, informed);
 }
 
 void EpochProposer::begin_proposal() {

@@ -33,9 +33,9 @@ void Farewell::begin(std::shared_ptr<const membership::Topology> topology) {
 void Farewell::tell() {
   pb::Envelope record;
   *record.mutable_topology() = cluster_.dismissal->record();
-  for (const NodeId voter : membership::voters(*cluster_.dismissal)) {
-    if (!holders_.contains(voter))
-      runtime_.send(cluster_.address_of(voter), Channel::kStream, record);
+  for (const NodeId member : membership::electorate(*cluster_.dismissal)) {
+    if (!holders_.contains(member))
+      runtime_.send(cluster_.address_of(member), Channel::kStream, record);
   }
   timer_ = runtime_.deadlines.set(runtime_.now.at + kTellAgain, *this, 0);
 }

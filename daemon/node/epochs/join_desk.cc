@@ -163,7 +163,7 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
 
   const pb::TopologyMember* const self = topology.find(cluster_.self);
   if (membership::is_dataless(*self)) return refuse(to, newcomer, {}, JoinRefused::WAIT);
-  if (!membership::is_voter(*self)) {
+  if (!membership::may_vote(*self)) {
     return refuse(to, newcomer, runtime_.config.name + " has no vote yet", JoinRefused::WAIT);
   }
   if (!wait.empty()) return refuse(to, newcomer, wait, JoinRefused::WAIT);

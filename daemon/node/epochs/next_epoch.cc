@@ -25,6 +25,12 @@ SealedTopology seal(const pb::TopologyBody& body) {
   return membership::Topology::seal(body);
 }
 
+// For an epoch in which the roles or racks of members can have changed.
+SealedTopology seal_with_votes(pb::TopologyBody& body, const std::set<NodeId>& down) {
+  membership::assign_votes(body, [&down](NodeId id) { return down.contains(id); });
+  return seal(body);
+}
+
 // What an abort has to restore: the state before the first of several transitions in a row.
 void remember(const ClusterView& view, const pb::TopologyBody& body, pb::Transition& transition) {
   const pb::Transition& last = view.transition();
@@ -123,7 +129,7 @@ SealedTopology change_members(const ClusterView& view, const EpochChange& change
   if (!table.moves_data()) {
     body.set_ring(table.target().encode());
     finish_roles(body);
-    return seal(body);
+    return seal_with_votes(body, change.down);
   }
   pb::Transition transition;
   transition.set_id(body.epoch());
@@ -132,13 +138,13 @@ SealedTopology change_members(const ClusterView& view, const EpochChange& change
   remember(view, body, transition);
   body.set_ring(table.source().encode());
   body.set_transition(transition.SerializeAsString());
-  return seal(body);
+  return seal_with_votes(body, change.down);
 }
 
 // The new owners of these partitions take over; with the last ones the transition ends.
-SealedTopology settle(const ClusterView& view, const PartitionSet& copied) {
+SealedTopology settle(const ClusterView& view, const EpochChange& change) {
   PartitionSet settled = view.settled();
-  settled.insert(copied);
+  settled.insert(change.copied);
   if (settled == view.settled()) return std::unexpected("nothing new is to be settled");
   pb::TopologyBody body = view.topology().next_body();
   const RingSnapshot target = stamped(view.ring(), [&](uint32_t p) {
@@ -148,7 +154,7 @@ SealedTopology settle(const ClusterView& view, const PartitionSet& copied) {
     body.set_ring(target.encode());
     body.clear_transition();
     finish_roles(body);
-    return seal(body);
+    return seal_with_votes(body, change.down);
   }
   pb::Transition transition = view.transition();
   transition.set_target(target.encode());
@@ -204,6 +210,14 @@ SealedTopology abort(const ClusterView& view, const std::set<NodeId>& down) {
   keep_places(view, body);
   body.set_ring(present_table(view, body).encode());
   body.clear_transition();
+  return seal_with_votes(body, down);
+}
+
+// The table stays as it is, and a transition runs on.
+SealedTopology move_votes(const ClusterView& view, const EpochChange& change) {
+  pb::TopologyBody body = view.topology().next_body();
+  if (std::string wrong = apply_change(view.topology(), change, body); !wrong.empty())
+    return std::unexpected(std::move(wrong));
   return seal(body);
 }
 
@@ -270,7 +284,7 @@ SealedTopology first_epoch(pb::TopologyBody body) {
   const auto ring = claim(nullptr, body);
   if (!ring) return std::unexpected(ring.error());
   body.set_ring(ring->encode());
-  return membership::Topology::seal(body);
+  return seal_with_votes(body, {});
 }
 
 SealedTopology next_epoch(const ClusterView& view, const EpochChange& change) {
@@ -281,12 +295,14 @@ SealedTopology next_epoch(const ClusterView& view, const EpochChange& change) {
     body.mutable_parameters()->set_migration_paused(change.migration->paused);
     return seal(body);
   }
+  if (change.steering && change.steering->kind == EpochChange::Steering::Kind::kVote)
+    return move_votes(view, change);
   if (change.transition == 0) return change_members(view, change);
   if (change.transition != view.transition_id()) {
     return std::unexpected("the transition of epoch " + std::to_string(change.transition) +
                            " has ended");
   }
-  return change.abort ? abort(view, change.down) : settle(view, change.copied);
+  return change.abort ? abort(view, change.down) : settle(view, change);
 }
 
 uint64_t plan_digest(const ClusterView& view) {
@@ -297,8 +313,9 @@ uint64_t plan_digest(const ClusterView& view) {
   parameters.clear_out_after_ms();
   parameters.clear_hold_until_ms();
   std::string bytes = parameters.SerializeAsString();
-  for (const pb::TopologyMember& member : body.members()) {
+  for (pb::TopologyMember member : body.members()) {
     if (membership::is_dataless(member)) continue;
+    member.clear_standby();  // that depends on who runs
     const std::string encoded = member.SerializeAsString();
     bytes += std::to_string(encoded.size()) + ":" + encoded;
   }

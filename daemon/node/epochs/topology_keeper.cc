@@ -18,7 +18,7 @@ using membership::Topology;
 
 namespace {
 
-// Such an epoch keeps whatever table there is, which after an abort is not the policy's.
+// Or votes. Such an epoch keeps whatever table there is, which after an abort is not the policy's.
 bool changes_only_settings(const ClusterView& before, const Topology& next) {
   const pb::TopologyParameters& parameters = next.body().parameters();
   EpochChange change;
@@ -31,6 +31,10 @@ bool changes_only_settings(const ClusterView& before, const Topology& next) {
   body.set_last_ancestor(next.body().last_ancestor());
   body.mutable_parameters()->set_out_after_ms(parameters.out_after_ms());
   body.mutable_parameters()->set_hold_until_ms(parameters.hold_until_ms());
+  for (pb::TopologyMember& member : *body.mutable_members()) {
+    if (const pb::TopologyMember* const then = next.find(NodeId{member.id()}))
+      member.set_standby(then->standby());
+  }
   return body.SerializeAsString() == next.record().body();
 }
 

@@ -224,15 +224,12 @@ void DiskDoubt::judge() {
   if (twin_.is_contested() || twin_.awaits_search()) return;
   if (is_confirmed_) return forget_starts();
 
-  const std::vector<NodeId> voters = membership::voters(cluster_.view->topology());
-  size_t heard = 0;
-  bool may_hear_more = false;
-  for (const NodeId voter : voters) {
-    const bool is_heard = voter == cluster_.self || answers_.contains(voter);
-    heard += is_heard;
-    may_hear_more |= !is_heard && cluster_.may_live(voter);
-  }
-  if (heard < membership::majority_of(voters.size())) return;
+  const membership::Topology& topology = cluster_.view->topology();
+  const auto is_heard = [this](NodeId id) { return id == cluster_.self || answers_.contains(id); };
+  if (!membership::holds_for_most_voters(topology, is_heard)) return;
+  const bool may_hear_more = std::ranges::any_of(membership::electorate(topology), [&](NodeId id) {
+    return !is_heard(id) && cluster_.may_live(id);
+  });
   if (may_hear_more && runtime_.now.at - since_ < kPatience) return;
   set_confirmed(true);
   show();

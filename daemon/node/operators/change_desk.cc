@@ -78,9 +78,8 @@ void ChangeDesk::on_abort(RequestId id) {
   EpochChange change{.transition = transition, .abort = true};
   std::set<std::string> addresses;
   for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
-    if (!cluster_.is_live({member.id()})) {
-      change.down.insert({member.id()});
-    } else if (!addresses.insert(cluster_.address_of({member.id()}).to_bytes()).second) {
+    if (!cluster_.is_live({member.id()})) continue;
+    if (!addresses.insert(cluster_.address_of({member.id()}).to_bytes()).second) {
       return runtime_.env.answer(
           id,
           ErrorReply{ErrorReply::kBusy, "it is not yet known which member runs at the address of " +

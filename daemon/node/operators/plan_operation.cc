@@ -67,25 +67,24 @@ bool is_clock_wrong(const pb::StatusReply& reply, std::optional<int64_t> time_ms
 
 std::string clock_objection(const ClusterState& cluster, const TimeState& time,
                             const ChangeSteps& steps, const StatusOperation::Replies& replies) {
-  if (!steps.takes_members_out() || (steps.force && !time.is_sure())) return {};
+  const bool changes_voters = steps.takes_members_out() || !steps.racks.empty();
+  if (!changes_voters || (steps.force && !time.is_sure())) return {};
   std::vector<std::string> names;
   std::vector<std::string> silent;
-  size_t staying = 0;
   const std::optional<int64_t> time_ms = sure_time_ms(time, replies);
   if (!time_ms && time.refuses_lifetimes() && !steps.leaves.empty()) {
     return "the clocks of the members differ, and the right ones may be those that leave: "
            "synchronize all of them first";
   }
-  for (const pb::TopologyMember& member : cluster.view->topology().body().members()) {
-    if (membership::is_out(member) || membership::is_dataless(member)) continue;
-    if (std::ranges::count(steps.leaves, member.name()) > 0) continue;
-    if (std::ranges::count(steps.removes, member.name()) > 0) continue;
-    ++staying;
-    const auto reply = replies.find({member.id()});
+  const std::set<NodeId> voters = voters_after(cluster.view->topology(), steps,
+                                               [&](NodeId id) { return !cluster.is_live(id); });
+  const size_t staying = voters.size();
+  for (const NodeId voter : voters) {
+    const auto reply = replies.find(voter);
     if (reply == replies.end()) {
-      silent.push_back(member.name());
+      silent.push_back(cluster.name_of(voter));
     } else if (is_clock_wrong(reply->second, time_ms)) {
-      names.push_back(member.name());
+      names.push_back(cluster.name_of(voter));
     }
   }
   if (names.empty() || 2 * (names.size() + silent.size()) <= staying) return {};

@@ -113,6 +113,8 @@ TEST_CASE("autopilot: when a member goes out") {
       {"two copies", 4, 2, [](World& w) { w.down(4); }, "n4 goes out: too_few_owners"},
       {"the last of its rack", 4, 3, [](World& w) { w.racks({"a", "a", "b", "c"}); w.down(4); }, "n4 goes out: too_few_racks"},
       {"one of two in its rack", 4, 3, [](World& w) { w.racks({"a", "b", "c", "c"}); w.down(4); }, "n4 goes out"},
+      {"the voter of its rack", 4, 3, [](World& w) { w.racks({"a", "b", "c", "c"}); w.down(3, seconds(10)); hold(w, 1); }, "n4 gets a vote, n3 stands by"},
+      {"two of three in its rack", 9, 3, [](World& w) { w.racks({"a", "a", "a", "b", "b", "b", "c", "c", "c"}); w.down(8, minutes(1)); w.down(9); }, "n9 goes out: rack_down"},
       {"a disk too small", 4, 3, [](World& w) { w.down(4); w.of(1).disk = {3000, 900}; }, "n4 goes out: no_room"},
       {"a disk large enough", 4, 3, [](World& w) { w.down(4); w.of(1).disk = {3000, 1100}; }, "n4 goes out"},
       {"the longest down first", 7, 5, [](World& w) { w.down(6, minutes(20)); w.down(7); }, "n6 goes out"},

@@ -195,7 +195,7 @@ TEST_CASE("epoch change: the living are not removed nor replaced, and the dead d
   };
   CHECK(objection(steps({.leaves = {"n3"}})).empty());
   CHECK(objection(steps({.leaves = {"n1", "n3"}})) ==
-        "of the 2 members that would be left too many are dead: n2; remove or replace them first");
+        "of the 2 voters that would be left too many are dead: n2; remove or replace them first");
   CHECK(objection(steps({.leaves = {"n1", "n3"}, .removes = {"n2"}})).empty());
   CHECK(objection(steps({.leaves = {"n2"}})) ==
         "'n2' is dead, so it cannot leave; replace or remove it");
