@@ -26,6 +26,7 @@ enum class Condition : uint8_t {
   kMemberDown,
   kCopiesMissing,
   kTooFewMembers,
+  kDependsOnRack,
   kAutopilotHeld,
   kMemberFlapping,
   kMemberStalling,

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "daemon/node/base/text.h"
+#include "daemon/node/health/rack_dependence.h"
 
 namespace torc::node {
 namespace {
@@ -217,6 +218,7 @@ ConditionBits Availability::conditions(const ClusterView& view) const {
       serves_all() && (!in_doubt.empty() || !unable_to_read.empty() || !without_streams.empty()));
   bits.set(std::to_underlying(Condition::kTooFewMembers),
            view.transition_id() == 0 && view.shortfall() > 0);
+  bits.set(std::to_underlying(Condition::kDependsOnRack), rack_dependence(view).has_value());
   return bits;
 }
 

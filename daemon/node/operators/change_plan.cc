@@ -10,6 +10,7 @@
 
 #include "daemon/node/base/owners.h"
 #include "daemon/node/base/text.h"
+#include "daemon/node/health/rack_dependence.h"
 #include "daemon/node/moves/copy_receiver.h"
 #include "placement/rack_rule.h"
 #include "placement/share.h"
@@ -264,6 +265,10 @@ std::expected<ChangePlan, std::string> plan_change(const ClusterView& view,
                     survival_warning(plan.before.failures_survived, plan.after.failures_survived);
   } else if (plan.warning.empty() && plan.after.replication == 1 && plan.before.replication > 1) {
     plan.warning = "afterwards the loss of one disk loses keys";
+  }
+  if (const auto dependence = rack_dependence(**after)) {
+    plan.warning += (plan.warning.empty() ? "afterwards " : "; afterwards ") + dependence->text +
+                    " (" + dependence->advice + ")";
   }
   return plan;
 }

@@ -11,6 +11,7 @@
 #include "daemon/node/base/text.h"
 #include "daemon/node/epochs/autopilot.h"
 #include "daemon/node/health/availability.h"
+#include "daemon/node/health/rack_dependence.h"
 #include "daemon/node/operators/autopilot_json.h"
 #include "daemon/node/operators/cluster_keys.h"
 #include "daemon/node/operators/condition_list.h"
@@ -136,6 +137,8 @@ void add_cluster_conditions(ConditionList& list, const ClusterView& view,
                             "; or keep fewer copies: `torc replication " +
                             std::to_string(view.ring().owners(0).size()) + "`");
   }
+  if (const auto dependence = rack_dependence(view))
+    list.add_of_cluster(Condition::kDependsOnRack, {}, dependence->text, dependence->advice);
 }
 
 }  // namespace
@@ -171,6 +174,7 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
         {"peer", cluster.address_of(id).to_string()},
         {"weight", member.weight()},
         {"rack", member.rack()},
+        {"voter", membership::is_voter(member)},
         {"tags", cluster.tags_of(id)},
         {"partitions", owned.contains(id) ? owned.at(id) : 0},
         {"keys", answered ? ordered_json(reply->second.keys()) : ordered_json()},
@@ -219,6 +223,10 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
     return id != cluster.self && (is_suspect(id) || are_few) ? replies.contains(id)
                                                              : cluster.is_live(id);
   };
+  for (int i = 0; i < body.members_size(); ++i) {
+    const NodeId id{body.members(i).id()};
+    members[static_cast<size_t>(i)]["serves"] = runs(id) && refusals[id].reads.empty();
+  }
   Availability service = availability_of(view, runs, refusals);
   service.note_streams(cluster, health);
   const bool serves_all = service.serves_all() && own_fault(cluster, time, health, disk).empty();
