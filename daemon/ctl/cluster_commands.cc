@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <map>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <utility>
@@ -148,6 +149,27 @@ std::string repair_text(const Json& status) {
   return text;
 }
 
+// "a: 4 members, 2 votes; b: 1 member, 1 vote"; empty if no member names a rack.
+std::string racks_text(const Json& status) {
+  struct Rack {
+    uint64_t members = 0;
+    uint64_t votes = 0;
+  };
+  std::map<std::string, Rack> racks;
+  for (const Json& member : status["members"]) {
+    Rack& rack = racks[cell(member, "rack")];
+    ++rack.members;
+    rack.votes += member.value("voter", Json()) == true;
+  }
+  if (racks.size() == 1 && racks.contains("-")) return {};
+  std::string text;
+  for (const auto& [name, rack] : racks) {
+    text += (text.empty() ? "" : "; ") + name + ": " + counted(rack.members, "member") + ", " +
+            counted(rack.votes, "vote");
+  }
+  return text;
+}
+
 // Two lines for each: what is wrong, and what to do.
 std::vector<std::string> condition_lines(const Json& status) {
   std::vector<std::string> lines;
@@ -183,6 +205,7 @@ Outcome status(Client& client, const Display& display) {
   say("epoch      " + cell(*status, "epoch") + " (digest " + cell(*status, "digest") + ")");
   say("placement  " + cell(*status, "policy") + ", " + cell(*status, "partitions") +
       " partitions, replication " + cell(*status, "replication"));
+  if (const std::string racks = racks_text(*status); !racks.empty()) say("racks      " + racks);
   say("service    " + cell(*status, "service"));
   say("copies     " + copies_text(*status, is_moving));
   say("repair     " + repair_text(*status));

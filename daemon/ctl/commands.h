@@ -52,6 +52,8 @@ Outcome repair(Client& client, std::optional<uint32_t> partition, bool json);
 Outcome ring(Client& client, const std::string& svg_file, bool json);
 // Asks every daemon of the cluster, and fails if their rings differ or break a rule.
 Outcome check(Client& client, bool json);
+// Fails if anything would be unavailable or lost without these racks and members.
+Outcome check_without(Client& client, const std::vector<std::string>& names, bool json);
 
 // key_commands.cc
 Outcome owners(Client& client, const std::string& key, const Display& display);

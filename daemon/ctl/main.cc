@@ -464,8 +464,15 @@ int main(int argc, char** argv) {
           [&](Client& client) { return ring(client, svg_file, json); })
       ->add_option("--svg", svg_file, "draw the ring to this file")
       ->type_name("FILE");
+  std::vector<std::string> lost;
   command("check", "check that all daemons agree on one correct ring",
-          [&](Client& client) { return torc::ctl::check(client, json); });
+          [&](Client& client) {
+            return lost.empty() ? torc::ctl::check(client, json)
+                                : check_without(client, lost, json);
+          })
+      ->add_option("--lose", lost, "instead: what would be unavailable or lost without these")
+      ->type_name("RACK|NAME,...")
+      ->delimiter(',');
   command("owners", "show the members that store a key",
           [&](Client& client) { return owners(client, key, {json, verbose}); })
       ->add_option("KEY", key, "the key; it need not exist")

@@ -10,6 +10,7 @@
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/counted.h"
 #include "daemon/ctl/files.h"
+#include "daemon/ctl/loss_check.h"
 #include "daemon/ctl/placement/placement_svg.h"
 #include "daemon/ctl/ring_check.h"
 #include "daemon/ctl/table.h"
@@ -222,6 +223,46 @@ Outcome check(Client& client, bool json) {
   const bool is_cut = std::ranges::any_of(
       found.violations, [](const std::string& line) { return line.contains(" more violations"); });
   return std::unexpected((is_cut ? "at least " : "") + counted(count, "violation"));
+}
+
+Outcome check_without(Client& client, const std::vector<std::string>& names, bool json) {
+  const auto status = fetch_status(client);
+  if (!status) return std::unexpected(status.error());
+  const auto document = fetch_document(client, "TORC.RING");
+  if (!document) return std::unexpected(document.error());
+  const auto ring = read_live_ring(*document);
+  if (!ring) return std::unexpected(ring.error());
+  const auto loss = check_loss(*status, ring->saved.table, names);
+  if (!loss) return std::unexpected(loss.error());
+  // The ring is the one that the data moves to.
+  if (ring->moving > 0 || status->at("epoch") != ring->epoch)
+    return std::unexpected("the owners are changing; ask again after torc migration --watch");
+  std::vector<std::string> findings = loss->findings();
+  if (const Outcome served = service_of(*status); !served)
+    findings.push_back("even now, " + served.error());
+  if (json) {
+    print_json({{"ok", findings.empty()},
+                {"lost", loss->lost},
+                {"down", loss->down},
+                {"partitions_unavailable", loss->unavailable},
+                {"partitions_losing_writes", loss->losing_writes},
+                {"partitions_losing_all", loss->losing_all},
+                {"voters", loss->voters},
+                {"voters_left", loss->voters_left},
+                {"violations", findings}});
+  } else {
+    std::string text = "without " + names_in(loss->lost) +
+                       (loss->down.empty() ? "" : ", and with " + names_in(loss->down) + " down") +
+                       ":\n";
+    for (const std::string& finding : findings) text += finding + "\n";
+    if (findings.empty()) {
+      text += "OK: all keys are served, and " + std::to_string(loss->voters_left) + " of " +
+              std::to_string(loss->voters) + " votes are left\n";
+    }
+    print(fit_to_terminal(text));
+  }
+  if (findings.empty()) return {};
+  return std::unexpected("the cluster would not bear this loss");
 }
 
 }  // namespace torc::ctl
