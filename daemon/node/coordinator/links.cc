@@ -12,6 +12,13 @@ namespace {
 using std::chrono::microseconds;
 using std::chrono::milliseconds;
 
+bool share_rack(const ClusterState& cluster, NodeId member) {
+  const pb::TopologyMember* const self = cluster.named_in_topology(cluster.self);
+  const pb::TopologyMember* const other = cluster.named_in_topology(member);
+  return self != nullptr && other != nullptr && !self->rack().empty() &&
+         self->rack() == other->rack();
+}
+
 }  // namespace
 
 Link& Links::to(NodeId member) {
@@ -32,9 +39,13 @@ void Links::judge_anew(Link& link) {
   link.is_live = cluster_.is_live(member);
   link.rank = link.read_limit = reads_.limit(member, now);
   link.store_limit = stores_.limit(member, now);
+  if (std::exchange(link.rack_epoch, cluster_.view->epoch()) != cluster_.view->epoch())
+    link.is_in_own_rack = share_rack(cluster_, member);
+  // It goes first, unless it usually takes longer than the others do at their slowest.
+  if (link.is_in_own_rack) link.rank = reads_.mean(member, now) - microseconds(1);
   if (member == cluster_.self) {
     // It needs no network, unless its disk is slow.
-    if (link.rank < milliseconds(10)) link.rank = Duration::min();
+    if (link.read_limit < milliseconds(10)) link.rank = Duration::min();
   } else if (runtime_.has_just_lost(member) || health_.stalling.contains(member) ||
              health_.doubtful_members.contains(member) ||
              health_.without_streams.contains(member)) {

@@ -23,11 +23,13 @@ struct Link {
   uint32_t number = 0;   // from 0 on
   bool is_live = false;  // a suspect is
   Duration rank{};       // the lowest are asked first
+  bool is_in_own_rack = false;
+  uint64_t rack_epoch = 0;  // in which that was so
   // A later answer would be unusual.
   Duration read_limit{};
   Duration store_limit{};
   Instant heard_at{};
-  Instant judged_at{};  // for the first four; Instant(): they are out of date
+  Instant judged_at{};  // for liveness, rank and limits; Instant(): they are out of date
 
   struct Batch {
     std::string entries{};
