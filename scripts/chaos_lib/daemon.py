@@ -21,8 +21,9 @@ FAILED, REFUSED = 1, 3
 
 
 # What the daemons of a run share. `programs` is the build folder, `flags` are for torcd, `preloads` are libraries that
-# make clocks wrong or disks slow. Without `has_volumes` all data lies on one disk.
-Setup = namedtuple("Setup", "folder network programs flags preloads has_volumes")
+# make clocks wrong or disks slow. Without `has_volumes` all data lies on one disk. `racks` are those of the
+# daemons in order, and repeated.
+Setup = namedtuple("Setup", "folder network programs flags preloads has_volumes racks", defaults=[()])
 CLEANUP_GRACE = 5  # seconds, instead of a minute, so that short runs see how data that has moved away is deleted
 
 
@@ -37,6 +38,7 @@ class Daemon:
     def __init__(self, index, setup):
         self.index = index
         self.name = f"n{index}"
+        self.rack = setup.racks[(index - 1) % len(setup.racks)] if setup.racks else ""
         self.folder = setup.folder / self.name
         self.data = self.folder / "data"
         self.programs = setup.programs  # of its next start
@@ -80,7 +82,7 @@ class Daemon:
             self._process = subprocess.Popen(
                 [*DIES_WITH_PARENT, *self._network.launcher(self.index), self.programs / "torcd", "--data-dir", self.data,
                  "--name", self.name, "--client", f"{host}:{ports.client}", "--peer", f"{host}:{ports.peer}",
-                 "--http", f"{host}:{ports.http}", *_grace_flags(self.programs),
+                 "--http", f"{host}:{ports.http}", *_grace_flags(self.programs), *["--rack", self.rack] * bool(self.rack),
                  *["--crash-at", crash_at] * bool(crash_at), *self._network.flags, *self._setup.flags, *self._start_flags],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment, start_new_session=True)
         self.starts.append(time.monotonic_ns())

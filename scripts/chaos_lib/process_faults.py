@@ -5,9 +5,9 @@ import socket
 
 
 def _minority(run, draw):
-    """Some daemons that are up, fewer than half of the members. One that is joining is none yet."""
-    members = [each for each in run.cluster.members() if run.observer.member(each.name)]
-    up, most = run.cluster.up(), (len(members) - 1) // 2
+    """Some daemons that are up, fewer than half of the voters."""
+    voters = [each for each in run.cluster.members() if (run.observer.member(each.name) or {}).get("voter")]
+    up, most = run.cluster.up(), (len(voters) - 1) // 2
     return draw.sample(up, min(len(up), draw.randint(1, max(1, most))))
 
 

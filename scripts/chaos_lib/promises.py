@@ -2,7 +2,7 @@
 
 from collections import namedtuple
 
-from . import checker, workloads
+from . import checker, workloads, zone_faults
 from .history import READ, key_name
 
 SECOND = 1_000_000_000
@@ -39,7 +39,8 @@ def judge(run, operations):
     began = run.began * SECOND
     for each in checker.check(operations, unknown_time=25 * SECOND + longest):
         problems.append((each.kind, _words(each, began)))
-    return [Verdict(text, [words for kind, words in problems if kind == promise]) for promise, text in PROMISES.items()]
+    promises = PROMISES | (zone_faults.PROMISES if zone_faults.is_judged(run) else {})
+    return [Verdict(text, [words for kind, words in problems if kind == promise]) for promise, text in promises.items()]
 
 
 def _words(violation, began):
