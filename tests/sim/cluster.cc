@@ -12,8 +12,8 @@ namespace torc::sim {
 namespace {
 
 Address address(size_t i, uint16_t port) {
-  const auto parsed =
-      Address::parse("10.0.0." + std::to_string(i + 1) + ":" + std::to_string(port));
+  const auto parsed = Address::parse("10." + std::to_string(i / 250) + ".0." +
+                                     std::to_string(i % 250 + 1) + ":" + std::to_string(port));
   assert(parsed);
   return *parsed;
 }
@@ -29,6 +29,7 @@ node::NodeConfig node_config(const ClusterOptions& options, size_t i) {
   for (size_t other = 0; other < (expects ? options.nodes : i); ++other)
     config.join.push_back(address(other, 7101));
   if (i < options.nodes && i + options.dataless >= options.nodes) config.weight = 0;
+  if (!options.racks.empty()) config.rack = options.racks[i % options.racks.size()];
   config.replication = options.replication;
   config.partitions = options.partitions;
   config.gossip = options.gossip;

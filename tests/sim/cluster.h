@@ -29,8 +29,9 @@ namespace torc::sim {
 struct ClusterOptions {
   uint64_t seed = 1;
   size_t nodes = 3;
-  size_t spares = 0;    // machines behind them that are no members and stand still
-  size_t dataless = 0;  // the last so many of the nodes have weight 0
+  size_t spares = 0;                 // machines behind them that are no members and stand still
+  size_t dataless = 0;               // the last so many of the nodes have weight 0
+  std::vector<std::string> racks{};  // of the machines in order; a short list is repeated
   // Not 0: all nodes have this --bootstrap-expect, and all of them in --join.
   uint32_t bootstrap_expect = 0;
   uint32_t partitions = 16;

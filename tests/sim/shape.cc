@@ -69,6 +69,9 @@ ClusterOptions cluster_options(uint64_t seed, const SimulationOptions& options) 
     cluster.dataless = 1;
     ++cluster.nodes;
   }
+  // From four machines on, the first rack has standbys.
+  if (options.nodes >= 4 && !options.autopilot && Random(seed).fork("racks").chance(200'000))
+    cluster.racks = {"r0", "r1", "r2", "r0"};
   if (options.autopilot) {
     cluster.spares = 5;
     cluster.replication = cluster.replication == 5 && options.nodes >= 5 ? 5 : 3;

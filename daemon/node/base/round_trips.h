@@ -23,6 +23,7 @@ class RoundTrips {
     estimates_[member] = estimate;
   }
 
+  Duration mean(NodeId member, Instant now) const { return of(member, now).mean; }
   // A later answer would be unusual. 0: nothing is known.
   Duration limit(NodeId member, Instant now) const {
     const Estimate estimate = of(member, now);
