@@ -10,6 +10,7 @@
 #include "storage/key_codec.h"
 #include "storage/placed_keys.h"
 #include "storage/reconcile.h"
+#include "storage/tree/pages.h"
 
 namespace torc::storage {
 
@@ -46,6 +47,11 @@ void PartitionDigest::add(uint32_t position, std::string_view engine_key, std::s
     note_leftover(leftovers, std::string(key), record.version.hlc);
   } else if (!record.tombstone && is_page_key(key)) {
     note_leftover(leftovers, page_key(generation_of_page(key), 0), record.version.hlc);
+  } else if (record.type != ValueType::kString && record.is_live(now_ms)) {
+    if (const uint64_t id = generation_of(record.value); id != 0) {
+      const Generation named{decode_data_key(engine_key)->partition, id, std::string(key)};
+      note_leftover(leftovers, page_key(named, 0), kInUse);
+    }
   }
   if (is_garbage(record, mark)) {
     leaf.garbage += hash;

@@ -16,6 +16,8 @@ namespace torc::storage {
 
 // What may need to be finished or deleted, with its newest version (HLC): the keys of intents and
 // decisions, and for the pages of each generation the key of its page 0.
+// A generation that its key here names has kInUse.
+constexpr uint64_t kInUse = UINT64_MAX;
 using Leftovers = std::map<std::string, uint64_t>;
 
 struct PartitionDigest {

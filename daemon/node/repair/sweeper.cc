@@ -8,12 +8,13 @@
 
 namespace torc::node {
 
-void Sweeper::note(uint32_t partition, const storage::Leftovers& found) {
+void Sweeper::note(uint32_t partition, storage::Leftovers found) {
+  std::erase_if(found, [](const auto& one) { return one.second == storage::kInUse; });
   if (found.empty()) {
     found_.erase(partition);
     return;
   }
-  found_[partition] = found;
+  found_[partition] = std::move(found);
   if (!is_due_) look_later();
 }
 
@@ -29,9 +30,11 @@ void Sweeper::on_deadline(uint64_t /*cookie*/) {
 }
 
 void Sweeper::sweep_next() {
-  if (leftover_ && !has_failed_) {
-    if (const auto at = found_.find(partition_); at != found_.end()) at->second.erase(*leftover_);
+  if (const auto at = found_.find(partition_); at != found_.end() && !has_failed_) {
+    for (const std::string& key : swept_) at->second.erase(key);
   }
+  swept_.clear();
+  dead_.clear();
   has_failed_ = false;
   // What is younger, its coordinator is likely to finish.
   const auto age_ms = request_timeout(*cluster_.view) / std::chrono::milliseconds(1);
@@ -54,47 +57,56 @@ void Sweeper::sweep_next() {
       continue;
     }
     const std::string& key = leftover_.emplace(next->first);
-    if (storage::is_decision_key(key)) return finish_decision(key);
-    if (!storage::is_page_key(key)) return run(settling(key));
-    generation_ = storage::generation_of_page(key);
-    return check_generation(Command::Settling::kNone);
+    if (storage::is_page_key(key)) return sweep_generations(leftovers, old);
+    swept_.push_back(key);
+    return storage::is_decision_key(key) ? finish_decision(key) : run({settling(key)});
   }
   is_due_ = false;
   if (!found_.empty()) look_later();
 }
 
 void Sweeper::finish_decision(const std::string& key) {
-  run(settling(key), [this, key](const GetReply& decision) {
+  const auto resolve_all = [this, key](const GetReply& decision) {
     if (!decision.found) return;
-    std::vector<Command> resolving;
+    std::vector<Task> resolving;
     for (const std::string_view name :
          storage::decode_collection(decision.value()).value_or(storage::Elements())) {
-      if (runtime_.keeps(Rule::kKeepDecision)) resolving.push_back(settling(std::string(name)));
+      if (runtime_.keeps(Rule::kKeepDecision)) resolving.push_back({settling(std::string(name))});
     }
-    run_all(std::move(resolving), [this, key] { run(deletion(key)); });
-  });
+    run_all(std::move(resolving), [this, key] { run({deletion(key)}); });
+  };
+  run({settling(key), resolve_all});
 }
 
-// Its pages were stored under ballots that this daemon has seen. So behind a fence no root that
+// Their pages were stored under ballots that this daemon has seen. So behind a fence no root that
 // names them can win any more, unless it is the one that was found.
-void Sweeper::check_generation(Command::Settling how) {
-  run(settling(generation_.key, how), [this, how](const GetReply& root) {
-    if (root.found && root.type != ValueType::kString &&
-        storage::generation_of(root.value()) == generation_.id) {
-      return;
-    }
-    if (how == Command::Settling::kNone && runtime_.keeps(Rule::kFenceGeneration))
-      return check_generation(Command::Settling::kFence);
-    delete_pages(0);
-  });
+void Sweeper::sweep_generations(const storage::Leftovers& leftovers, uint64_t old) {
+  const auto how =
+      runtime_.keeps(Rule::kFenceGeneration) ? Command::Settling::kFence : Command::Settling::kNone;
+  std::vector<Task> fences;
+  for (const auto& [key, hlc] : leftovers) {
+    if (hlc > old || !storage::is_page_key(key)) continue;
+    leftover_ = swept_.emplace_back(key);
+    const storage::Generation generation = storage::generation_of_page(key);
+    const auto judge = [this, generation](const GetReply& root) {
+      if (!root.found || root.type == ValueType::kString ||
+          storage::generation_of(root.value()) != generation.id) {
+        dead_.insert(generation);
+      }
+    };
+    fences.push_back({settling(generation.key, how), judge});
+  }
+  run_all(std::move(fences), [this] { delete_pages(0); });
+  ++running_;
+  go_on();
 }
 
 void Sweeper::delete_pages(uint64_t from, std::optional<std::string> after) {
   constexpr uint32_t kKeysAtOnce = 1000;
-  if (from >= storage::kPositionsEnd) return;
+  if (from >= storage::kPositionsEnd || dead_.empty()) return;
   ++running_;
   runtime_.submit(*this, 0,
-                  storage::ReadPage{generation_.partition, static_cast<uint32_t>(from), kKeysAtOnce,
+                  storage::ReadPage{partition_, static_cast<uint32_t>(from), kKeysAtOnce,
                                     UINT32_MAX, std::move(after)});
 }
 
@@ -102,11 +114,11 @@ void Sweeper::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& resul
   has_failed_ |= !result.status.ok();
   if (const auto* const page = std::get_if<storage::ReadPageResult>(&result.value);
       page != nullptr && !has_failed_) {
-    std::vector<Command> deleting;
+    std::vector<Task> deleting;
     for (const auto& [key, record] : page->keys) {
-      if (storage::is_page_key(key) && storage::generation_of_page(key) == generation_ &&
+      if (storage::is_page_key(key) && dead_.contains(storage::generation_of_page(key)) &&
           is_key(*storage::RecordView::parse(record))) {
-        deleting.push_back(deletion(key, {Level::kOne}));
+        deleting.push_back({deletion(key, {Level::kOne})});
       }
     }
     const auto after = page->is_cut ? std::optional(page->keys.back().key) : std::nullopt;
@@ -116,19 +128,19 @@ void Sweeper::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& resul
   go_on();
 }
 
-void Sweeper::run(Command command, Then then) {
+void Sweeper::run(Task task) {
   ++running_;
-  command.id = runtime_.inner.expect([this, then = std::move(then)](Reply& reply) {
+  task.command.id = runtime_.inner.expect([this, then = std::move(task.then)](Reply& reply) {
     has_failed_ |= std::holds_alternative<ErrorReply>(reply);
     if (const auto* const read = std::get_if<GetReply>(&reply); read != nullptr && then)
       then(*read);
     go_on();
   });
-  coordinator_.run(std::move(command));
+  coordinator_.run(std::move(task.command));
 }
 
-void Sweeper::run_all(std::vector<Command> commands, std::function<void()> then) {
-  waiting_ = std::move(commands);
+void Sweeper::run_all(std::vector<Task> tasks, std::function<void()> then) {
+  waiting_ = std::move(tasks);
   then_ = std::move(then);
 }
 

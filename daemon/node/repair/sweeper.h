@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -21,22 +22,25 @@ class Sweeper final : public Part {
       : runtime_(runtime), cluster_(cluster), coordinator_(coordinator) {}
 
   // What the partition has held when it was last read.
-  void note(uint32_t partition, const storage::Leftovers& found);
+  void note(uint32_t partition, storage::Leftovers found);
   void on_deadline(uint64_t cookie) override;
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
 
  private:
-  using Then = std::function<void(const GetReply&)>;
+  struct Task {
+    Command command;
+    std::function<void(const GetReply&)> then{};  // only without an error
+  };
 
   void look_later();
   void sweep_next();
   void finish_decision(const std::string& key);
-  void check_generation(Command::Settling how);
+  // All old ones of the partition together, since it is read whole to find their pages.
+  void sweep_generations(const storage::Leftovers& leftovers, uint64_t old);
   void delete_pages(uint64_t from, std::optional<std::string> after = {});
-  // `then` follows only without an error.
-  void run(Command command, Then then = {});
+  void run(Task task);
   // Runs them all, and then `then`, unless one has failed.
-  void run_all(std::vector<Command> commands, std::function<void()> then);
+  void run_all(std::vector<Task> tasks, std::function<void()> then);
   void go_on();
 
   Runtime& runtime_;
@@ -48,10 +52,11 @@ class Sweeper final : public Part {
   // Of the pass, which takes one leftover after the other.
   uint32_t partition_ = 0;
   std::optional<std::string> leftover_;
-  storage::Generation generation_;
+  std::vector<std::string> swept_;  // that one, or all generations
+  std::set<storage::Generation> dead_;
   bool has_failed_ = false;
   size_t running_ = 0;
-  std::vector<Command> waiting_;
+  std::vector<Task> waiting_;
   std::function<void()> then_;
 };
 

@@ -194,6 +194,11 @@ class Run {
     answer_.clear();
     refusal_ = take_arguments(state);
     if (refusal_.empty()) refusal_ = run_command({bytes_, spans_});
+    // The run is void. If it goes on, it names more of the pages that it lacks.
+    if (keyspace_.lacks_pages && !refusal_.empty()) {
+      refusal_.clear();
+      answer_ = "$-1\r\n";
+    }
     sandbox_.charge(bytes_.size() / kBytesPerWork);
     std::string_view resp = answer_;
     refusal_.empty() ? push_reply(state, resp) : push_wrapped(state, "err", refusal_);
