@@ -30,16 +30,37 @@ constexpr const char* kLockScript =
 constexpr const char* kUnlockScript =
     "return redis.pcall('GET', KEYS[1]) == ARGV[1] and redis.call('DEL', KEYS[1])";
 
+// So many elements take three levels of pages.
+Words with_many(Words words, const std::string& value, bool are_pairs) {
+  for (char letter = 'a'; letter < 'm'; ++letter) {
+    if (are_pairs) words.push_back(std::to_string(letter % 5));
+    words.push_back(value + letter);
+  }
+  return words;
+}
+
+// The whole of a collection, in an order that does not depend on how it is stored.
+void add_content_reads(const std::string& key, pb::AtomicCommand& command) {
+  *command.add_steps() = call_step({"SORT_RO", key, "ALPHA"});
+  *command.add_steps() = call_step({"HMGET", key, "0", "1", "2", "3", "4", "field", "owner"});
+}
+
 // They meet each other's types, too.
 Step collection_step(const std::string& key, const std::string& value, uint64_t dice) {
-  if (dice < 20) return call_step({"DEL", key});
-  if (dice < 40) return script_step(kLockScript, {key}, {value});
-  if (dice < 55) return call_step({"RPUSH", key, value});
-  if (dice < 65) return call_step({"LPOP", key});
-  if (dice < 69) return call_step({"LRANGE", key, "0", "-1"});
-  if (dice < 72) return call_step({"HSET", key, "field", value});
-  if (dice < 80) return call_step({"ZINCRBY", key, "1", "member"});
-  return dice < 90 ? call_step({"SADD", key, value}) : call_step({"SPOP", key});
+  if (dice < 8) return call_step({"DEL", key});
+  if (dice < 20) return script_step(kLockScript, {key}, {value});
+  if (dice < 35) return call_step(with_many({"RPUSH", key}, value, false));
+  if (dice < 45) return call_step({"RPUSH", key, value});
+  if (dice < 55) return call_step({"LPOP", key, std::to_string(1 + dice % 5)});
+  if (dice < 63) return call_step({"LRANGE", key, "0", "-1"});
+  if (dice < 68) return call_step(with_many({"HSET", key}, value, true));
+  if (dice < 71) return call_step({"HSET", key, "field", value});
+  if (dice < 77) return call_step(with_many({"ZADD", key}, value, true));
+  if (dice < 82) return call_step({"ZINCRBY", key, "1", "member"});
+  if (dice < 86) return call_step({"ZPOPMIN", key, "3"});
+  if (dice < 92) return call_step(with_many({"SADD", key}, std::to_string(dice), false));
+  if (dice < 95) return call_step(with_many({"SREM", key}, std::to_string(dice - 5), false));
+  return call_step({"SORT_RO", key, "ALPHA"});
 }
 
 }  // namespace
@@ -85,6 +106,7 @@ void AtomicWorkload::read_all(size_t i) {
     send(i, key, read(key), false);
     node::AtomicRequest get{.key = key.name, .command = {}};
     add(get.command, Step::GET);
+    add_content_reads(key.name, get.command);
     send(i, key, {.request = get, .command = get.command}, false);
   }
 }

@@ -35,6 +35,8 @@ node::NodeConfig node_config(const ClusterOptions& options, size_t i) {
   config.summary_bytes_min = options.summary_bytes_min;
   config.piece_bytes = options.piece_bytes;
   config.promise_slots = options.promise_slots;
+  config.tree = options.tree;
+  config.page_cache_bytes = options.page_cache_bytes;
   config.permit_bytes = options.permit_bytes;
   config.copy_block_bytes = options.copy_block_bytes;
   config.repair = options.repair;

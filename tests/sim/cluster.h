@@ -40,6 +40,8 @@ struct ClusterOptions {
   size_t piece_bytes = 64 << 10;
   size_t permit_bytes = node::NodeConfig().permit_bytes;
   size_t promise_slots = 1024;
+  storage::TreeLimits tree = storage::TreeLimits::tiny();
+  size_t page_cache_bytes = node::NodeConfig().page_cache_bytes;
   membership::GossipConfig gossip{};
   DiskConfig disk{};
   node::RepairConfig repair{};

@@ -3,9 +3,12 @@
 #include <map>
 #include <optional>
 
+#include "daemon/node/base/text.h"
 #include "storage/garbage.h"
 #include "storage/key_codec.h"
+#include "storage/placed_keys.h"
 #include "storage/record.h"
+#include "storage/tree/pages.h"
 
 namespace torc::sim {
 namespace {
@@ -27,7 +30,35 @@ std::optional<std::string> marker_of(const std::optional<std::string>& encoded) 
   return storage::encode(storage::shed(*record));
 }
 
+bool has_root(Disk& disk, const storage::Generation& generation) {
+  const auto held = disk.read(storage::data_key(generation.partition, generation.key));
+  const auto root = storage::RecordView::parse(held ? *held : std::string_view());
+  return root && root->type != storage::ValueType::kString &&
+         storage::generation_of(root->value) == generation.id;
+}
+
 }  // namespace
+
+std::string find_leftover(Cluster& cluster) {
+  for (size_t i = 0; i < cluster.size(); ++i) {
+    if (cluster.is_gone(i) || !cluster.node(i).running()) continue;
+    Disk& disk = cluster.node(i).disk();
+    const std::string holder = "n" + std::to_string(i + 1) + " holds ";
+    for (const storage::Mutation& stored : disk.copy()) {
+      const auto name = storage::decode_data_key(stored.key);
+      if (!name) continue;
+      const auto record = storage::RecordView::parse(*stored.value);
+      if (!record) continue;
+      if (!record->lock.empty()) return holder + "an intent on " + node::printable(name->key, 24);
+      if (record->tombstone) continue;
+      if (storage::is_decision_key(name->key)) return holder + "a decision";
+      if (!storage::is_page_key(name->key)) continue;
+      if (const auto pages = storage::generation_of_page(name->key); !has_root(disk, pages))
+        return holder + "a page of a former " + pages.key;
+    }
+  }
+  return {};
+}
 
 std::string compare_copies(Cluster& cluster, const std::vector<std::string>& keys, bool purged) {
   std::map<std::string, size_t> machines;

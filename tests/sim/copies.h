@@ -12,4 +12,8 @@ namespace torc::sim {
 // that were deleted or have expired must be gone, too. Nothing is read through the daemons.
 std::string compare_copies(Cluster& cluster, const std::vector<std::string>& keys, bool purged);
 
+// An intent, a decision, or a page that no root names, on a machine that runs; empty if there is
+// none.
+std::string find_leftover(Cluster& cluster);
+
 }  // namespace torc::sim

@@ -79,7 +79,14 @@ void LinearHistory::end(Id id, Instant now, const pb::AtomicOutcome* outcome) {
   Operation& operation = operations_[id];
   operation.answered_at = now;
   operation.answer = ++events_;
-  if (outcome != nullptr) operation.outcome = outcome->SerializeAsString();
+  if (outcome != nullptr) operation.outcome = comparable(*outcome);
+}
+
+std::string LinearHistory::comparable(pb::AtomicOutcome outcome) {
+  for (pb::StepOutcome& step : *outcome.mutable_steps()) {
+    if (step.type() != std::to_underlying(storage::ValueType::kString)) step.clear_value();
+  }
+  return outcome.SerializeAsString();
 }
 
 LinearHistory::Finding LinearHistory::check(int64_t expiry_slack_ms) const {

@@ -48,6 +48,9 @@ class LinearHistory {
   // after it was found expired.
   Finding check(int64_t expiry_slack_ms) const;
 
+  // Encoded, without the stored bytes of collections: the model keeps these flat.
+  static std::string comparable(pb::AtomicOutcome outcome);
+
  private:
   // `wrong` cannot have had its outcome, since the key was in one of `states`.
   std::string explain(const Operation& wrong, const std::vector<node::AtomicState>& states) const;

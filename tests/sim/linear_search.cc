@@ -138,8 +138,9 @@ bool LinearSearch::follow(const Configuration& from, size_t slot, bool is_over) 
   const uint64_t end = from.state.expires_at_ms;
   if (is_over ? !may_be_over(*operation, end) : !may_be_alive(*operation, end)) return false;
   node::AtomicState state = is_over ? node::AtomicState() : from.state;
-  const pb::AtomicOutcome outcome = node::apply(operation->command, state, 0);
-  if (operation->outcome && outcome.SerializeAsString() != *operation->outcome) return false;
+  pb::AtomicOutcome outcome = node::apply(operation->command, state, 0);
+  if (operation->outcome && LinearHistory::comparable(std::move(outcome)) != *operation->outcome)
+    return false;
   open_.push_back({from.answer, std::move(state), from.done | bit});
   return true;
 }

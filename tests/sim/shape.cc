@@ -60,6 +60,9 @@ ClusterOptions cluster_options(uint64_t seed, const SimulationOptions& options) 
   if (sizes.chance(200'000) && !needs_many) cluster.permit_bytes = 1;
   // Owners forget their promises at once.
   if (Random(seed).fork("promises").chance(200'000)) cluster.promise_slots = 4;
+  // Coordinators keep a few pages, or none.
+  if (Random pages = Random(seed).fork("pages"); pages.chance(400'000))
+    cluster.page_cache_bytes = pages.coin() ? 0 : 4000;
   Random founding = Random(seed).fork("founding");
   if (founding.chance(200'000))
     cluster.bootstrap_expect = static_cast<uint32_t>(founding.range(1, options.nodes));

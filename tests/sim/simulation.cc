@@ -203,6 +203,7 @@ class Run {
       step(seconds(1), [] { return false; });
       difference = compare_copies(cluster_, keys, true);
       if (difference.empty()) difference = compare_copies(cluster_, transactions_.keys(), false);
+      if (difference.empty()) difference = find_leftover(cluster_);
     }
     if (!difference.empty()) fail_stuck("the copies do not become equal: " + difference);
   }

@@ -92,25 +92,43 @@ std::string TransactionWorkload::some_list() {
   return list_named(appends_ / kAppendsPerList + random_.below(kListsAtOnce));
 }
 
+pb::AtomicStep TransactionWorkload::list_step(const AppendHistory::Step& step, Words& keys) {
+  const Words words = step.appended.empty() ? Words{"LRANGE", step.key, "0", "-1"}
+                                            : Words{"RPUSH", step.key, step.appended};
+  if (random_.chance(850'000)) {
+    keys.push_back(step.key);
+    return call_step(words);
+  }
+  pb::AtomicStep script = script_step("return redis.call(unpack(ARGV))", {}, words);
+  script.set_is_read_only(step.appended.empty() && random_.coin());
+  return script;
+}
+
+// The list stays as it is, in other pages.
+void TransactionWorkload::add_detour(const std::string& key, Words& keys,
+                                     std::vector<pb::AtomicStep>& steps) {
+  const std::string spare = "spare" + std::to_string(random_.below(2));
+  keys.insert(keys.end(), {key, spare});
+  steps.push_back(call_step({random_.coin() ? "RENAME" : "COPY", key, spare}));
+  steps.push_back(call_step({"RENAME", spare, key}));
+}
+
 void TransactionWorkload::append_and_read(size_t i) {
   std::vector<AppendHistory::Step> asked;
   std::vector<pb::AtomicStep> steps;
   Words keys;
   for (uint64_t count = 1 + random_.below(4); count > 0; --count) {
-    const std::string& key = keys.emplace_back(some_list());
-    asked.push_back({key, random_.chance(600'000) ? std::to_string(++appends_) : ""});
-    const std::string& appended = asked.back().appended;
-    steps.push_back(call_step(appended.empty() ? Words{"LRANGE", key, "0", "-1"}
-                                               : Words{"RPUSH", key, appended}));
+    asked.push_back({some_list(), random_.chance(600'000) ? std::to_string(++appends_) : ""});
+    steps.push_back(list_step(asked.back(), keys));
   }
+  if (random_.chance(200'000)) add_detour(some_list(), keys, steps);
   const size_t id = history_.begin(asked);
   send(i, request_on(keys, steps),
        [this, id, asked](const node::Reply* reply, bool is_refused) mutable {
          if (is_refused) history_.refuse(id);
          if (reply == nullptr) return;
          for (size_t step = 0; step < asked.size(); ++step) {
-           if (asked[step].appended.empty())
-             asked[step].read = words_in(outcome_in(*reply).steps(static_cast<int>(step)).value());
+           if (asked[step].appended.empty()) asked[step].read = list_in(*reply, step);
          }
          history_.end(id, std::move(asked));
        });
@@ -118,12 +136,16 @@ void TransactionWorkload::append_and_read(size_t i) {
 
 void TransactionWorkload::read_list(size_t i, const std::string& key) {
   const size_t id = history_.begin({{key}});
-  send(i, get_request(key), [this, id, key](const node::Reply* reply, bool) {
-    if (reply == nullptr) return;
-    const auto& read = std::get<node::GetReply>(*reply);
-    history_.end(
-        id, {{key, "", read.found ? storage::arguments_for(read.type, read.value()) : Words()}});
-  });
+  send(i, request_on({key}, {call_step({"LRANGE", key, "0", "-1"})}),
+       [this, id, key](const node::Reply* reply, bool) {
+         if (reply != nullptr) history_.end(id, {{key, "", list_in(*reply, 0)}});
+       });
+}
+
+Words TransactionWorkload::list_in(const node::Reply& reply, size_t step) {
+  const pb::StepOutcome& outcome = outcome_in(reply).steps(static_cast<int>(step));
+  if (!outcome.error().empty()) fail(outcome.error());
+  return words_in(outcome.value());
 }
 
 void TransactionWorkload::use_lease(size_t i) {

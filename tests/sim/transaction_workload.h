@@ -1,7 +1,8 @@
 // TransactionWorkload: clients of transactions over several keys, each request through a random
 // daemon. They
 //   move amounts between accounts, and audit that the sum stays 0;
-//   append to lists and read them, also by commands on one key and by quorum reads (AppendHistory);
+//   append to lists and read them, also by commands on one key and by scripts, and rename and copy
+//   them (AppendHistory);
 //   send such commands in pipelines, and set a flag behind a value, which must keep their order;
 //   keep a key that is about to expire, which must not return once a read has missed it.
 // Driven by the cluster's event queue.
@@ -71,6 +72,10 @@ class TransactionWorkload {
   void transfer(size_t i);
   void audit(size_t i);
   std::string some_list();
+  // A command, whose key it adds, or a script that does not declare it.
+  pb::AtomicStep list_step(const AppendHistory::Step& step, Words& keys);
+  void add_detour(const std::string& key, Words& keys, std::vector<pb::AtomicStep>& steps);
+  Words list_in(const node::Reply& reply, size_t step);
   void append_and_read(size_t i);
   void read_list(size_t i, const std::string& key);
   void use_lease(size_t i);

@@ -86,9 +86,9 @@ void TransactionWorkload::append_in_pipeline(size_t i) {
     const auto& step = asked.emplace_back(
         key, random_.chance(appends_ppm) ? std::to_string(++appends_) : std::string());
     ids.push_back(history_.begin({step}));
-    requests.push_back(step.appended.empty()
-                           ? get_request(key)
-                           : request_on({key}, {call_step({"RPUSH", key, step.appended})}));
+    Words keys;
+    const pb::AtomicStep command = list_step(step, keys);
+    requests.push_back(request_on({keys.empty() ? some_list() : key}, {command}));
   }
   send_pipeline(i, std::move(requests), [this, asked, ids](const Replies& replies, bool has_order) {
     std::optional<size_t> before;
@@ -99,9 +99,7 @@ void TransactionWorkload::append_in_pipeline(size_t i) {
         continue;
       }
       AppendHistory::Step step = asked[place];
-      if (const auto* const read = std::get_if<node::GetReply>(&*replies[place]);
-          read && read->found)
-        step.read = storage::arguments_for(read->type, read->value());
+      if (step.appended.empty()) step.read = list_in(*replies[place], 0);
       history_.end(ids[place], {step});
       if (before && has_order) history_.order(*before, ids[place]);
       before = ids[place];
