@@ -15,6 +15,7 @@
 #include "daemon/node/base/env.h"
 #include "daemon/node/coordinator/coordinator.h"
 #include "daemon/node/repair/healer.h"
+#include "daemon/node/repair/sweeper.h"
 #include "daemon/node/replica/replica.h"
 #include "daemon/node/time/clock_keeper.h"
 #include "daemon/node/time/expiry_clock.h"
@@ -306,6 +307,7 @@ class DataEnv : public Env,
                           redialer,     stand_ins,       *this,        *this};
   Pages pages{runtime, context.cluster, context.time, expiry, links, redialer, *this};
   Healer healer{runtime.inner, coordinator, pages, stand_ins};
+  Sweeper sweeper{runtime, context.cluster, coordinator};
   storage::MemoryEngine engine;
   std::vector<Sent> sent;  // with what n1 tells itself, unless that is of a batch
   std::vector<storage::StorageRequest> submitted;

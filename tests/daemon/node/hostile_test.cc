@@ -247,7 +247,7 @@ TEST_CASE("hostile: a record that cannot be one is not stored, and the batch goe
   Cluster cluster;
   REQUIRE(cluster.writes("v", kAll));
   const std::string endless = storage::encode({.version = {UINT64_MAX, {9}}, .value = "forged"});
-  for (const Verb verb : {Verb::kStore, Verb::kSettle, Verb::kWeak, Verb::kRepair}) {
+  for (const Verb verb : {Verb::kStore, Verb::kIntend, Verb::kSettle, Verb::kWeak, Verb::kRepair}) {
     for (const std::string& record :
          {std::string(), std::string(40, '\xff'), later_record(cluster).substr(0, 5), endless}) {
       const auto answers = cluster.forge(store_entry(1, verb, record) + read_entry(2));

@@ -5,37 +5,64 @@
 #include <map>
 #include <string>
 
-#include "storage/decision_slots.h"
+#include "storage/intent.h"
+#include "storage/placed_keys.h"
+#include "storage/record.pb.h"
 
 namespace torc::ctl::stored_keys_test {
 namespace {
 
-TEST_CASE("stored keys: a locked key has its new value only if the transaction has committed") {
-  using Found = std::map<std::string, std::string>;
-  for (const auto state : {pb::Decision::PENDING, pb::Decision::COMMITTED}) {
-    pb::Decision decision;
-    decision.set_lock("L");
-    decision.set_state(state);
-    for (const std::string name : {"made", "deleted"}) {
-      pb::Decision::Key& key = *decision.add_keys();
-      key.set_name(name);
-      key.mutable_written();
-      if (name == "made") key.mutable_written()->set_value("new");
-    }
-    Found found;
-    const BackupReader::Visitor visitor = [&](const BackupKey& key) -> StoredKeys::Outcome {
-      found.emplace(key.key, key.values.front());
-      return {};
-    };
-    StoredKeys keys(0, visitor);
-    const storage::Version version{2, {1}};
-    CHECK(keys.add("made", {.version = version, .tombstone = true, .lock = "L"}));
-    CHECK(keys.add(storage::slot_key(3),
-                   {.version = version, .value = decision.SerializeAsString()}));
-    CHECK(keys.add("deleted", {.version = version, .value = "old", .lock = "L"}));
-    CHECK(keys.finish());
-    CHECK(found ==
-          (state == pb::Decision::COMMITTED ? Found{{"made", "new"}} : Found{{"deleted", "old"}}));
+using Records = std::map<std::string, std::string>;
+
+constexpr storage::Version kVersion{2, {1}};
+constexpr storage::RecordView kAbsent{.version = kVersion, .tombstone = true};
+
+// A transaction has made one key, and deleted another.
+void check_outcome(const Records& records, bool is_committed) {
+  Records found;
+  const BackupReader::Visitor visitor = [&](const BackupKey& key) -> StoredKeys::Outcome {
+    found.emplace(key.key, key.values.front());
+    return {};
+  };
+  StoredKeys keys(0, visitor);
+  for (const auto& [key, record] : records)
+    CHECK(keys.add(key, storage::RecordView::parse(record).value()));
+  CHECK(keys.finish());
+  CHECK(found == (is_committed ? Records{{"made", "new"}} : Records{{"deleted", "old"}}));
+}
+
+TEST_CASE("stored keys: an intent has its new value only if the transaction has committed") {
+  const std::string decision = storage::decision_key(3, kVersion);
+  Records records{
+      {"made", storage::encode_intent(kAbsent, {.version = kVersion, .value = "new"}, decision)},
+      {"deleted",
+       storage::encode_intent({.version = kVersion, .value = "old"}, kAbsent, decision)}};
+  check_outcome(records, false);
+  records[decision] = storage::encode(kAbsent);
+  check_outcome(records, false);
+  records[decision] = storage::encode({.version = kVersion, .value = "keys"});
+  check_outcome(records, true);
+}
+
+TEST_CASE("stored keys: so has a locked key of format 3") {
+  pb::OldLock lock;
+  lock.set_slot(3);
+  pb::OldDecision slot;
+  slot.set_lock(lock.SerializeAsString());
+  for (const char* const name : {"made", "deleted"}) slot.add_keys()->set_name(name);
+  slot.mutable_keys(0)->mutable_written()->set_value("new");
+  slot.mutable_keys(1)->mutable_written();
+  const auto old = [](storage::RecordView record) {
+    record.old = storage::OldForm{.ballot = kVersion};
+    return storage::encode(record);
+  };
+  for (const auto state : {pb::OldDecision::PENDING, pb::OldDecision::COMMITTED}) {
+    slot.set_state(state);
+    check_outcome({{"made", old({.version = kVersion, .tombstone = true, .lock = slot.lock()})},
+                   {"deleted", old({.version = kVersion, .value = "old", .lock = slot.lock()})},
+                   {std::string(storage::kReservedPrefix) + "slot3",
+                    old({.version = kVersion, .value = slot.SerializeAsString()})}},
+                  state == pb::OldDecision::COMMITTED);
   }
 }
 

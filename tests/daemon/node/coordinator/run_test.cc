@@ -50,7 +50,7 @@ struct Attempted {
   }
 
   Need run(const std::vector<Command>& commands) {
-    done = run_commands(commands, base, facts);
+    done = run_commands("k", commands, base, facts);
     return done.need;
   }
   RecordView stored() const { return *RecordView::parse(done.record); }
@@ -174,19 +174,14 @@ TEST_CASE("run: a backdated write leaves what was made later") {
   CHECK(Hlc::to_ms(KeyLog::of(key.stored()).made) == kNowMs - 500);
 }
 
-TEST_CASE("run: the lock of a transaction holds writes back until that is known to be aborted") {
-  Attempted key({.version = kBefore, .value = "v", .lock = "lock"});
-  Command write = set("w");
-  write.aborted_lock = "another";
-  key.run({write, get()});
-  CHECK_FALSE(key.done.outcomes[0].reply);
-  CHECK(key.reply<GetReply>(1).value() == "v");
-  for (const Outcome& outcome : key.done.outcomes) CHECK(outcome.lock == "lock");
+TEST_CASE("run: a script that uses another key changes nothing here") {
+  Attempted key({.version = kBefore, .value = "v"});
+  Command script = call({"GET", "k"});
+  *steps_of(script).mutable_steps(0) =
+      sim::script_step("redis.call('DEL', KEYS[1]) return redis.call('GET', 'other')", {"k"});
+  key.run({script});
+  CHECK(key.done.outcomes.at(0).way == Outcome::Way::kNeedsKeys);
   CHECK(key.done.record.empty());
-  write.aborted_lock = "lock";
-  key.run({write});
-  CHECK(key.stored().value == "w");
-  CHECK(key.stored().lock.empty());
 }
 
 TEST_CASE("run: a key is either plain or causal") {

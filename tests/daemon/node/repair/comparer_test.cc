@@ -34,7 +34,8 @@ struct HandoverEnv : DataEnv {
     }
   }
 
-  DigestDesk desk{context.runtime, context.cluster, context.disk, expiry, fence, replica, *this};
+  DigestDesk desk{context.runtime, context.cluster, context.disk, expiry,
+                  fence,           replica,         sweeper,      *this};
   Throttle throttle{context.runtime, context.cluster, context.disk};
   Comparer comparer{context.runtime, context.cluster, context.health, context.disk,
                     expiry,          replica,         desk,           healer,

@@ -225,5 +225,31 @@ TEST_CASE("promises: a key is steady unless it was written since, or is about to
   CHECK_FALSE(owner.is_steady(kKey, count));
 }
 
+TEST_CASE("promises: an intent keeps the lock, and its resolution ends it") {
+  Owner owner;
+  SUBCASE("where the ballot has asked") {
+    owner.verdict(ballot_at(5));
+  }
+  SUBCASE("and where it has not") {}
+  owner.begin_intent(kKey, ballot_at(5), owner.now + 3 * kLease);
+  owner.end_store(kKey, hlc_at(5));
+  owner.now += 2 * kLease;
+  CHECK(owner.verdict(ballot_at(6)) == Verdict::kWaits);
+  CHECK(owner.ask(kKey, ballot_at(6), false, owner.now, owner.now + kLease, false, true).verdict ==
+        Verdict::kHeld);
+  CHECK(owner.judge_store(kKey, hlc_at(5)) == Passage::kFree);
+  owner.store(5);
+  CHECK(owner.verdict(ballot_at(6)) == Verdict::kGranted);
+}
+
+TEST_CASE("promises: an intent that comes behind its resolution locks nothing") {
+  Owner owner;
+  owner.store(5);
+  owner.begin_intent(kKey, ballot_at(5), owner.now + kLease);
+  owner.end_store(kKey, hlc_at(5));
+  CHECK(owner.is_idle());
+  CHECK(owner.verdict(ballot_at(6)) == Verdict::kGranted);
+}
+
 }  // namespace
 }  // namespace torc::node::promises_test

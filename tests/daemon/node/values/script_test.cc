@@ -35,7 +35,6 @@ TEST_CASE("script: a limit ends it, whatever it catches, and nothing is written"
            "return string.find(string.rep('a', 300), '.-.-.-.-.-b')",
            "local t = {} for i = 1, 40 do t = {t, t} end return cjson.encode(t)",
            "local t = {} for i = 1, 40 do t = {t, t} end return t",
-           "pcall(redis.call, 'GET', 'undeclared')",
            "return pcall(cjson.decode, '[' .. (('{},'):rep(1e3)):rep(2e3) .. '0]')",
            "return cjson.encode((('\\1'):rep(1e3)):rep(1e4))",
            "local t = {} for i = 1, 16 do t = {t, t, t, t} end return pcall(cmsgpack.pack, t)",
