@@ -1,8 +1,10 @@
 // Stories of commands that read a key and change it.
+#include <functional>
 #include <string>
 #include <vector>
 
 #include "daemon/resp/transaction.h"
+#include "storage/key_codec.h"
 #include "tests/scenarios/step_requests.h"
 
 namespace torc::sim::atomic_test {
@@ -17,18 +19,31 @@ struct AtomicStory : Story {
   std::string increment(size_t i, const std::string& key) {
     return heard_of(call(i, incr_request(key)));
   }
-  // A write that stores "k" again and changes nothing, as when its owners differ.
-  static node::AtomicRequest rewrite() {
-    node::AtomicRequest request{.key = "k", .command = {}};
-    request.command.mutable_unlock()->set_lock("none");
-    request.command.mutable_unlock()->set_is_fence(true);
-    return request;
+  // Stores "k" again and changes nothing: the coordinator of a transaction dies before its commit.
+  void rewrite() {
+    const std::string stored = storage::data_key(newest_view()->partition_of("k"), "k");
+    const auto has_intent = [&] {
+      const std::string held = node(0).disk().read(stored).value_or("");
+      return !storage::RecordView::parse(held)->lock.empty();
+    };
+    submit(2, calls_on({"k", "other"}, {{"MSET", "k", "lost", "other", "lost"}}),
+           [](const node::Reply*) {});
+    for (const Instant end = now() + seconds(1); !has_intent() && now() < end;)
+      run_for(std::chrono::microseconds(20));
+    REQUIRE(has_intent());
+    crash(2);
+    REQUIRE(read(1, "k") != "lost");
+    start(2);
+    settle();
   }
   // Whether another daemon's request counts as a change of "k" for a client that watches it.
   bool ends_watch(node::Request meanwhile) {
+    return ends_watch([&] { REQUIRE(call(1, std::move(meanwhile))); });
+  }
+  bool ends_watch(const std::function<void()>& meanwhile) {
     resp::Transaction watching;
     watching.on_watched("k", *get(0, "k"));
-    REQUIRE(call(1, std::move(meanwhile)));
+    meanwhile();
     const auto reply = call(0, *watching.take_request());
     return std::get<node::AtomicReply>(*reply).outcome.is_changed();
   }
@@ -87,9 +102,9 @@ TEST_CASE("atomic: a watched key has changed when it was written, be it the same
 TEST_CASE("atomic: a watched key has not changed when it is only stored again") {
   AtomicStory story;
   CHECK(story.set(0, "k", "1") == "OK");
-  CHECK_FALSE(story.ends_watch(AtomicStory::rewrite()));
+  CHECK_FALSE(story.ends_watch([&] { story.rewrite(); }));
   CHECK(story.ends_watch(incr_request("k")));
-  for (int i = 0; i < 2; ++i) CHECK_FALSE(story.ends_watch(AtomicStory::rewrite()));
+  for (int i = 0; i < 2; ++i) CHECK_FALSE(story.ends_watch([&] { story.rewrite(); }));
 }
 
 TEST_CASE("atomic: a watched key has changed when it got an expiry") {
@@ -129,7 +144,7 @@ TEST_CASE("atomic: a kept write loses only to what a client wrote after it") {
     return story.read(1, "k");
   };
   const node::Request kept[] = {kept_now("10"), kept_now("20"), kept_now("30"), kept_now("40")};
-  CHECK(after(AtomicStory::rewrite()) == "1");
+  story.rewrite();
   CHECK(after(kept[0]) == "10");
   CHECK(after(kept[2]) == "30");
   CHECK(after(kept[1]) == "30");
@@ -268,7 +283,7 @@ TEST_CASE("atomic: WATCH of an absent key notices a value that came and was purg
   REQUIRE(
       story.run_until([&] { return story.node(0).metrics().purged_records > 0; }, seconds(200)));
   story.run_for(seconds(1));
-  story.call(1, AtomicStory::rewrite());
+  story.rewrite();
   const auto reply = story.call(0, *watching.take_request());
   CHECK(std::get<node::AtomicReply>(*reply).outcome.is_changed());
   story.run_for(seconds(100));

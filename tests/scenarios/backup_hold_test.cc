@@ -4,7 +4,6 @@
 #include <vector>
 
 #include "daemon/ctl/backup/stored_keys.h"
-#include "storage/decision_slots.h"
 #include "storage/key_codec.h"
 #include "storage/reconcile.h"
 #include "tests/scenarios/story.h"
@@ -94,16 +93,12 @@ struct TransactionsStory : HoldStory {
       work_for(microseconds(begun * 773 % 5000));
       REQUIRE(hold(i, 7) == "OK");
     }
-    Words names = keys;
-    for (uint32_t slot = 0; slot < storage::kSlots; ++slot)
-      names.push_back(storage::slot_key(slot));
-    const auto view = newest_view();
     std::map<std::string, std::string> joined;
     for (size_t i = 0; i < kParts; ++i) {
       work_for(milliseconds(15));
-      for (const std::string& name : names) {
-        const auto record = node(i).disk().read(storage::data_key(view->partition_of(name), name));
-        if (record) REQUIRE(storage::join_into(joined[name], *record).ok());
+      for (const storage::Mutation& stored : node(i).disk().copy()) {
+        if (const auto name = storage::decode_data_key(stored.key))
+          REQUIRE(storage::join_into(joined[std::string(name->key)], *stored.value).ok());
       }
       release(i, 7);
     }

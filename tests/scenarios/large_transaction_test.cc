@@ -31,8 +31,7 @@ bool is_served(const node::Reply* reply) {
   return reply != nullptr && std::holds_alternative<node::AtomicReply>(*reply);
 }
 
-TEST_CASE(
-    "large transactions: values beyond the decision are whole wherever the coordinator dies") {
+TEST_CASE("large transactions: large values are whole wherever the coordinator dies") {
   const std::string large(3 << 20, 'n');
   size_t happened = 0;
   size_t tried = 0;

@@ -10,27 +10,14 @@ namespace torc::sim::pipeline_rule_test {
 namespace {
 
 using node::Rule;
-using node::RuleSet;
 using std::chrono::milliseconds;
 
 constexpr size_t kX = WriteStory::kX, kY = WriteStory::kY;
 const std::string kJob = "job";
 
-template <typename Tell>
-void check_needed(Rule rule, const std::string& with, const std::string& without, Tell tell) {
-  for (const bool has_rule : {true, false}) {
-    CAPTURE(has_rule);
-    WriteStory story(has_rule ? RuleSet() : RuleSet::all_but(rule));
-    std::string heard;
-    for (const std::string& answer : std::vector<std::string>(tell(story)))
-      heard += (heard.empty() ? "" : ", ") + answer.substr(0, answer.find(' '));
-    CHECK(heard == (has_rule ? with : without));
-  }
-}
-
 TEST_CASE("pipeline rules: a key that is stored before all are held would show too early") {
   check_needed(
-      Rule::kHoldAll, "(nothing), (nothing), OK", "1, (nothing), OK", [](WriteStory& story) {
+      Rule::kHoldAll, {"(nothing), (nothing), OK", "1, (nothing), OK"}, [](WriteStory& story) {
         story.hold_key(kX, kJob, true);
         const auto sent = story.begin_all(kX, {put_request(kJob, "1"), put_request("ready", "1")});
         story.run_for(milliseconds(50));
@@ -45,7 +32,7 @@ TEST_CASE("pipeline rules: a store that is late would follow a read that has mis
   SUBCASE("since it runs again") {
     rule = Rule::kRetryUnderHold;
   }
-  check_needed(rule, "1, (nothing), TIMEOUT", "1, (nothing), OK", [](WriteStory& story) {
+  check_needed(rule, {"1, (nothing), TIMEOUT", "1, (nothing), OK"}, [](WriteStory& story) {
     story.hold_key(kX, kJob, false);
     const auto sent = story.begin_all(kX, {put_request(kJob, "1"), put_request("ready", "1")});
     story.run_for(milliseconds(50));
@@ -66,7 +53,7 @@ TEST_CASE("pipeline rules: a read waits for a store that is on its way") {
 }
 
 TEST_CASE("pipeline rules: SET NX would fail for a key that was gone before the SET ahead of it") {
-  check_needed(Rule::kCheckUnchanged, "OK, (nothing), OK, TIMEOUT", "OK, (nothing), OK, not",
+  check_needed(Rule::kCheckUnchanged, {"OK, (nothing), OK, TIMEOUT", "OK, (nothing), OK, not done"},
                [](WriteStory& story) {
                  story.prepare("lock", "taken");
                  story.hold_key(kX, kJob, true);
@@ -103,7 +90,7 @@ TEST_CASE("pipeline rules: slow syncs beside a rival cost no TIMEOUT") {
 }
 
 TEST_CASE("pipeline rules: a later read would show an earlier state") {
-  check_needed(Rule::kSteadyReads, "new, (returned)", "new, old", [](WriteStory& story) {
+  check_needed(Rule::kSteadyReads, {"new, (returned)", "new, old"}, [](WriteStory& story) {
     for (const std::string& key : {kJob, std::string("other")}) story.prepare(key, "old");
     story.read(kX, "other");  // it has heard how many writes the owners have had
     story.hold_key(kX, kJob, true);

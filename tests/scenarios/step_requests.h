@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "tests/scenarios/story.h"
+#include "tests/sim/calls.h"
 
 namespace torc::sim {
 
@@ -46,11 +47,29 @@ inline node::AtomicRequest vain_request(const std::string& key) {
   return request;
 }
 
-// As heard(). Of a step: its error, its number, or else "done" or "not done".
+// On one key, or on several.
+inline node::Request calls_on(Words keys, const std::vector<Words>& commands) {
+  std::vector<pb::AtomicStep> steps;
+  for (const Words& words : commands) steps.push_back(call_step(words));
+  return request_on(std::move(keys), steps);
+}
+
+// As heard(). Of commands and scripts: the words of all replies. Of another step: its error, its
+// number, or else "done" or "not done".
 inline std::string heard_of(const std::optional<node::Reply>& reply) {
   if (!reply || !std::holds_alternative<node::AtomicReply>(*reply)) return heard(reply);
-  const pb::StepOutcome& outcome = std::get<node::AtomicReply>(*reply).outcome.steps(0);
+  const pb::AtomicOutcome& all = std::get<node::AtomicReply>(*reply).outcome;
+  if (all.is_changed()) return "changed";
+  const pb::StepOutcome& outcome = all.steps(0);
   if (!outcome.error().empty()) return outcome.error();
+  if (outcome.value().ends_with("\r\n")) {
+    std::string text;
+    for (const pb::StepOutcome& step : all.steps()) {
+      for (const std::string& word : words_in(step.value()))
+        text += (text.empty() ? "" : " ") + word;
+    }
+    return text.empty() ? "(empty)" : text;
+  }
   if (outcome.number() != 0) return std::to_string(outcome.number());
   return outcome.is_done() ? "done" : "not done";
 }

@@ -1,26 +1,25 @@
 // Stories of transactions over several keys.
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <string>
 
-#include "storage/decision_slots.h"
-#include "tests/scenarios/story.h"
+#include "storage/placed_keys.h"
+#include "storage/record.pb.h"
+#include "tests/scenarios/step_requests.h"
 #include "tests/sim/append_history.h"
 #include "tests/sim/calls.h"
-#include "tests/sim/simulation.h"
+#include "tests/sim/copies.h"
 
 namespace torc::sim::transaction_test {
 namespace {
 
-using node::Rule;
-using node::RuleSet;
 using std::chrono::microseconds;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 struct TransactionStory : Story {
-  explicit TransactionStory(RuleSet rules = {}, size_t nodes = 3)
-      : Story(ClusterOptions{.nodes = nodes, .rules = rules}) {
+  TransactionStory() {
     form();
     view = newest_view();
   }
@@ -28,13 +27,7 @@ struct TransactionStory : Story {
   static node::Request set_both(const std::string& value) {
     return request_on({"a", "b"}, {call_step({"MSET", "a", value, "b", value})});
   }
-  std::string run(size_t i, node::Request request) {
-    const auto reply = call(i, std::move(request));
-    const auto* const done = reply ? std::get_if<node::AtomicReply>(&*reply) : nullptr;
-    if (done == nullptr) return heard(reply);
-    return done->outcome.is_changed() ? "changed"
-                                      : words_in(done->outcome.steps(0).value()).front();
-  }
+  std::string run(size_t i, node::Request request) { return heard_of(call(i, std::move(request))); }
 
   // As the disk of node i has it.
   template <typename Test>
@@ -45,16 +38,12 @@ struct TransactionStory : Story {
   bool is_locked(size_t i, const std::string& key) {
     return stored(i, key, [](const storage::RecordView& record) { return !record.lock.empty(); });
   }
-  bool has_decision(size_t i, std::optional<pb::Decision::State> state = {}) {
-    for (uint32_t slot = 0; slot < storage::kSlots; ++slot) {
-      const auto is_meant = [&](const storage::RecordView& record) {
-        pb::Decision decision;
-        return is_key(record) && decision.ParseFromString(std::string(record.value)) &&
-               (!state || decision.state() == state);
-      };
-      if (stored(i, storage::slot_key(slot), is_meant)) return true;
-    }
-    return false;
+  bool has_commit(size_t i) {
+    return std::ranges::any_of(node(i).disk().copy(), [](const storage::Mutation& held) {
+      const auto name = storage::decode_data_key(held.key);
+      return name && storage::is_decision_key(name->key) &&
+             is_key(*storage::RecordView::parse(*held.value));
+    });
   }
 
   // Node 0 begins it, and runs until `is_far_enough`.
@@ -68,14 +57,25 @@ struct TransactionStory : Story {
   void lock_both_and_die(node::Request request) {
     begin(std::move(request), [this] { return is_locked(1, "a") && is_locked(1, "b"); });
     crash(0);
-    REQUIRE_FALSE(has_decision(1, pb::Decision::COMMITTED));
+    REQUIRE_FALSE(has_commit(1));
   }
   void commit_and_die(node::Request request) {
-    begin(std::move(request), [this] {
-      return has_decision(1, pb::Decision::COMMITTED) || has_decision(2, pb::Decision::COMMITTED);
-    });
+    begin(std::move(request), [this] { return has_commit(1) || has_commit(2); });
     crash(0);
     REQUIRE((is_locked(1, "a") || is_locked(2, "a")));
+  }
+  // All daemons stop, and then find these records on their disks.
+  void restart_with(const std::map<std::string, std::string>& records) {
+    run_for(seconds(1));
+    for (size_t i = 0; i < size(); ++i) crash(i);
+    for (size_t i = 0; i < size(); ++i) {
+      Disk::Copy copy = node(i).disk().copy();
+      for (const auto& [key, record] : records)
+        copy.push_back({storage::data_key(view->partition_of(key), key), record});
+      node(i).disk().restore(copy);
+    }
+    start_all();
+    settle();
   }
   Words scan(size_t i) {
     Words keys = std::get<node::ScanReply>(*call(i, node::KeysRequest{"*", {}})).keys;
@@ -86,7 +86,7 @@ struct TransactionStory : Story {
   std::shared_ptr<const node::ClusterView> view;
 };
 
-TEST_CASE("transactions: all daemons see all of one, and no scan shows its slot") {
+TEST_CASE("transactions: all daemons see all of one, and no scan shows its decision") {
   TransactionStory story;
   CHECK(story.run(0, story.set_both("1")) == "OK");
   CHECK(story.run(1, request_on({"a", "c"}, {call_step({"RENAME", "a", "c"})})) == "OK");
@@ -108,11 +108,7 @@ TEST_CASE(
     story.run_for(microseconds(500) * tried);
     story.crash(0);
     story.run_for(seconds(40));  // nobody asks for the keys
-    for (const size_t i : {1, 2}) {
-      CHECK_FALSE(story.has_decision(i));
-      CHECK_FALSE(story.is_locked(i, "a"));
-      CHECK_FALSE(story.is_locked(i, "b"));
-    }
+    CHECK(find_leftover(story) == "");
     const bool has_happened = story.read(1, "a") == "new";
     CHECK(story.read(2, "b") == (has_happened ? "new" : "(nothing)"));
     CHECK((has_happened || !is_answered));
@@ -122,17 +118,14 @@ TEST_CASE(
   CHECK(happened < tried);
 }
 
-TEST_CASE("transactions: under a pending lock a read takes the old value, and a write aborts it") {
+TEST_CASE("transactions: whoever meets an intent that is not committed finds the old state") {
   TransactionStory story;
   REQUIRE(story.set(1, "a", "old") == "OK");
   story.lock_both_and_die(story.set_both("new"));
-  CHECK(story.read(1, "a") == "old");
+  CHECK(heard(story.call(1, node::GetRequest{"a", {node::Level::kOne}})) == "old");
   CHECK(story.scan(2) == Words{"a"});
-  const Instant began = story.now();
-  CHECK(story.set(2, "b", "other") == "OK");
-  CHECK(story.now() - began >= seconds(2));
-  CHECK(story.has_decision(1, pb::Decision::ABORTED));
   CHECK(story.read(1, "a") == "old");
+  CHECK(story.run(2, incr_request("b")) == "1");
 }
 
 TEST_CASE("transactions: a scan and a read find what is committed and not yet applied") {
@@ -147,29 +140,46 @@ TEST_CASE("transactions: a scan and a read find what is committed and not yet ap
   }
 }
 
-TEST_CASE("transactions: without keeping the decision a committed value is lost") {
-  TransactionStory story(RuleSet::all_but(Rule::kKeepDecision));
-  story.commit_and_die(story.set_both("new"));
-  CHECK(story.read(1, "a") == "new");
-  story.run_for(seconds(40));
-  CHECK(story.read(1, "b") == "(nothing)");
+TEST_CASE("transactions: a value that has expired under an intent is gone, unless that renews it") {
+  for (const bool commits : {true, false}) {
+    TransactionStory story;
+    REQUIRE(heard(story.call(1, put_request("a", "old", 500))) == "OK");
+    const auto renewal = calls_on({"a", "b"}, {{"PERSIST", "a"}, {"SET", "b", "new"}});
+    commits ? story.commit_and_die(renewal) : story.lock_both_and_die(renewal);
+    story.run_for(seconds(3));
+    CHECK(story.read(1, "a") == (commits ? "old" : "(nothing)"));
+  }
 }
 
-TEST_CASE("transactions: a locked key does not expire, and does once it is let go") {
-  for (const bool has_rule : {true, false}) {
-    TransactionStory story(has_rule ? RuleSet() : RuleSet::all_but(Rule::kLockHoldsExpiry));
-    REQUIRE(heard(story.call(1, put_request("a", "old", 500))) == "OK");
-    story.lock_both_and_die(story.set_both("new"));
-    story.run_for(seconds(3));
-    const auto at_one = story.call(1, node::GetRequest{"a", {node::Level::kOne}});
-    if (has_rule) CHECK(std::get<node::GetReply>(*at_one).expires_at_ms != 0);
-    CHECK(story.read(1, "a") == "old");
-    pb::AtomicStep get;
-    get.set_kind(pb::AtomicStep::GET);
-    const auto by_step = story.call(1, request_on({"a"}, {get}));
-    CHECK(std::get<node::AtomicReply>(*by_step).outcome.steps(0).existed() == has_rule);
+TEST_CASE("transactions: a lock of format 3 goes by its slot") {
+  for (const auto state : {pb::OldDecision::PENDING, pb::OldDecision::COMMITTED}) {
+    TransactionStory story;
+    pb::OldLock lock;
+    lock.set_slot(7);
+    pb::OldDecision slot;
+    slot.set_lock(lock.SerializeAsString());
+    slot.set_state(state);
+    for (const char* const key : {"a", "b", "c"}) {
+      REQUIRE(story.set(0, key, "1") == "OK");
+      slot.add_keys()->set_name(key);
+      slot.mutable_keys()->rbegin()->mutable_written()->set_value("5");
+    }
+    const auto version = std::get<node::GetReply>(*story.get(0, "c")).version;
+    const storage::OldForm form{.ballot = version};
+    const std::string locked =
+        storage::encode({.version = version, .value = "1", .lock = slot.lock(), .old = form});
+    const std::string decided =
+        storage::encode({.version = version, .value = slot.SerializeAsString(), .old = form});
+    story.restart_with({{"a", locked},
+                        {"b", locked},
+                        {"c", locked},
+                        {std::string(storage::kReservedPrefix) + "slot7", decided}});
+    const bool is_committed = state == pb::OldDecision::COMMITTED;
+    CHECK(story.read(0, "a") == (is_committed ? "5" : "1"));
+    CHECK(story.run(1, incr_request("b")) == (is_committed ? "6" : "2"));
     story.run_for(seconds(40));
-    CHECK(story.read(1, "a") == "(nothing)");
+    CHECK(find_leftover(story) == "");
+    CHECK(story.read(2, "c") == (is_committed ? "5" : "1"));
   }
 }
 
@@ -183,7 +193,7 @@ TEST_CASE("transactions: a write ends a WATCH, and a lock alone does not") {
   watch.set_watched_hlc(read.changed);
   watch.set_watched_at(read.read_at);
   watch.set_had_value(true);
-  CHECK(story.run(1, request_on({"a", "b"}, {call_step({"MGET", "a", "b"})})) == "old");
+  CHECK(story.run(1, request_on({"a", "b"}, {call_step({"MGET", "a", "b"})})) == "old nil");
   CHECK(story.run(0, watching) == "OK");
   CHECK(story.run(0, watching) == "changed");
 }
@@ -204,19 +214,28 @@ TEST_CASE("transactions: daemons that want the same keys all get them") {
   CHECK(story.read(0, "b") == "-60");
 }
 
-TEST_CASE("transactions: the simulator notices each of the other rules missing") {
-  for (const Rule rule :
-       {Rule::kLockBlocksWrites, Rule::kReadAsksDecision, Rule::kAbortFirst, Rule::kOwnLockOnly}) {
-    const SimulationOptions options{
-        .time = seconds(10), .rules = RuleSet::all_but(rule), .transactions = true};
-    bool is_noticed = false;
-    for (uint64_t seed = 1; seed <= 100 && !is_noticed; ++seed)
-      is_noticed = simulate(seed, options).outcome == Outcome::kWrong;
-    CHECK_MESSAGE(is_noticed, static_cast<int>(rule));
+TEST_CASE("transactions: none starves beside a stream of SETs on its keys from other daemons") {
+  TransactionStory story;
+  size_t sent = 0;
+  size_t served = 0;
+  const auto send = [&](size_t i, node::Request request) {
+    ++sent;
+    story.submit(i, std::move(request), [&, began = story.now()](const node::Reply* reply) {
+      served += !refused(heard_of(*reply)) && story.now() - began < seconds(1) ? 1 : 0;
+    });
+  };
+  for (int round = 0; round < 3000; ++round) {
+    send(1, put_request(round % 2 == 0 ? "a" : "b", "1"));
+    send(2, put_request(round % 2 == 0 ? "b" : "a", "2"));
+    if (round % 50 == 0) send(0, calls_on({"a", "b"}, {{"INCR", "a"}, {"INCR", "b"}}));
+    if (round % 50 == 25) send(0, calls_on({"a", "b"}, {{"MGET", "a", "b"}}));
+    story.run_for(microseconds(500));
   }
+  story.run_for(seconds(6));
+  CHECK(served == sent);
 }
 
-TEST_CASE("transactions: a large read under a lock does not pass the read before it") {
+TEST_CASE("transactions: a large read of an intent does not pass the read before it") {
   TransactionStory story;
   REQUIRE(story.set(1, "b", std::string(150, 'o')) == "OK");
   story.commit_and_die(story.set_both("new"));

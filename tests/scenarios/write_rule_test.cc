@@ -19,31 +19,6 @@ using std::chrono::seconds;
 constexpr size_t kA = WriteStory::kA, kB = WriteStory::kB, kC = WriteStory::kC;
 constexpr size_t kX = WriteStory::kX, kY = WriteStory::kY, kZ = WriteStory::kZ;
 
-// The answers of a story in the order in which they came, as "OK, 1, (nothing)".
-std::string in_turn(const std::vector<std::string>& answers) {
-  std::string text;
-  for (const std::string& answer : answers) text += (text.empty() ? "" : ", ") + answer;
-  return text;
-}
-
-struct Heard {
-  std::string with;
-  std::string without;
-};
-
-template <typename Tell>
-void check_needed(Rule rule, const Heard& expected, Tell tell,
-                  size_t promise_slots = ClusterOptions().promise_slots) {
-  for (const bool has_rule : {true, false}) {
-    CAPTURE(has_rule);
-    WriteStory story(has_rule ? RuleSet() : RuleSet::all_but(rule), promise_slots);
-    CHECK(in_turn(tell(story)) == (has_rule ? expected.with : expected.without));
-    CHECK_MESSAGE(story.verdict().clean(), story.verdict().message());
-  }
-}
-
-using Answers = std::vector<std::string>;
-
 // A restart puts the hybrid clocks ahead of the time, and X does not hear how that of Y goes on.
 TEST_CASE("write rules: a SET that did not ask would lose to an earlier one") {
   check_needed(Rule::kBlindAsks, {"OK, OK, second", "OK, OK, first"}, [](WriteStory& story) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -26,13 +27,16 @@ class WriteStory : public Story {
   // Empty until the answer has come.
   using Answer = std::shared_ptr<std::string>;
 
+  using Filter = std::function<bool(size_t owner, const Entry&)>;
+
   explicit WriteStory(node::RuleSet rules = {},
-                      size_t promise_slots = ClusterOptions().promise_slots)
-      : Story(ClusterOptions{.nodes = 6,
-                             .promise_slots = promise_slots,
-                             .repair = {.pass_interval = std::chrono::hours(1),
-                                        .settle_time = std::chrono::hours(1)},
-                             .rules = rules}) {
+                      size_t promise_slots = ClusterOptions().promise_slots,
+                      Duration pass_interval = std::chrono::hours(1))
+      : Story(
+            ClusterOptions{.nodes = 6,
+                           .promise_slots = promise_slots,
+                           .repair = {.pass_interval = pass_interval, .settle_time = pass_interval},
+                           .rules = rules}) {
     for (size_t i = 0; i < size(); ++i)
       node(i).set_sieve([this, i](const pb::Envelope& message) { return keeps(i, message); });
     form();
@@ -54,7 +58,12 @@ class WriteStory : public Story {
   void hold_stores(size_t from, Members owners) { holds_[from] = {std::move(owners), false}; }
   // No owner hears its stores of this key, or anything about it.
   void hold_key(size_t from, std::string key, bool holds_all) {
-    holds_[from] = {{kA, kB, kC}, holds_all, std::move(key)};
+    holds_[from] = {{kA, kB, kC}, holds_all, [key = std::move(key)](size_t, const Entry& entry) {
+                      return entry.key == key;
+                    }};
+  }
+  void hold_if(size_t from, Filter filter) {
+    holds_[from] = {{kA, kB, kC}, true, std::move(filter)};
   }
   // Ends its hold; what was held arrives.
   void let_pass(size_t from) {
@@ -96,6 +105,16 @@ class WriteStory : public Story {
     crash(i);
     holds_.erase(i);
   }
+  // The coordinator gets as far as it can without these entries, which are lost, and starts anew.
+  void cut_short(size_t i, node::Request request, Filter lost) {
+    hold_if(i, std::move(lost));
+    begin(i, std::move(request));
+    run_for(8 * kMoment);
+    crash(i);
+    holds_.erase(i);
+    start(i);
+    run_for(std::chrono::seconds(10));
+  }
   std::string await(const Answer& answer) {
     REQUIRE(run_until([&] { return !answer->empty(); }, 2 * kRequestTimeout));
     return *answer;
@@ -120,17 +139,18 @@ class WriteStory : public Story {
   struct Hold {
     Members owners{};
     bool holds_all = false;
-    std::string key{};  // empty: any
+    Filter filter{};  // none: whole messages
     std::vector<std::pair<size_t, pb::Envelope>> kept{};
   };
 
-  // Only those of the key, or only the others.
-  static pb::Envelope with_entries(const pb::Envelope& message, std::string_view key, bool is_of) {
+  // Only those that the filter takes, or only the others.
+  static pb::Envelope with_entries(const pb::Envelope& message, const Filter& filter, size_t owner,
+                                   bool is_taken) {
     pb::Envelope part = message;
     std::string& entries = *part.mutable_batch()->mutable_entries();
     entries.clear();
     for (const Entry& entry : entries_of(message)) {
-      if ((entry.key == key) != is_of) continue;
+      if (filter(owner, entry) != is_taken) continue;
       storage::append_fixed(entries, entry.head);
       entries.append(entry.key).append(entry.record);
     }
@@ -145,11 +165,11 @@ class WriteStory : public Story {
           std::ranges::count(hold.owners, owner) != 0 &&
           (hold.holds_all || std::ranges::any_of(entries_of(message), is_store))) {
         pb::Envelope kept = message;
-        if (!hold.key.empty()) {
-          pb::Envelope rest = with_entries(message, hold.key, false);
+        if (hold.filter) {
+          pb::Envelope rest = with_entries(message, hold.filter, owner, false);
           if (rest.batch().entries() == message.batch().entries()) return false;
           queue().after({}, [this, owner, rest] { node(owner).hand_over(rest); });
-          kept = with_entries(message, hold.key, true);
+          kept = with_entries(message, hold.filter, owner, true);
         }
         hold.kept.emplace_back(owner, std::move(kept));
         return true;
@@ -160,5 +180,30 @@ class WriteStory : public Story {
 
   std::map<size_t, Hold> holds_;  // by coordinator
 };
+
+using Answers = std::vector<std::string>;
+
+// The answers of a story in the order in which they came, as "OK, 1, (nothing)".
+inline std::string in_turn(const Answers& answers) {
+  std::string text;
+  for (const std::string& answer : answers) text += (text.empty() ? "" : ", ") + answer;
+  return text;
+}
+
+struct Heard {
+  std::string with;
+  std::string without;
+};
+
+// Tells a story with the rule and without it. `settings` are the other arguments of WriteStory.
+template <typename Tell, typename... Settings>
+void check_needed(node::Rule rule, const Heard& expected, Tell tell, Settings... settings) {
+  for (const bool has_rule : {true, false}) {
+    CAPTURE(has_rule);
+    WriteStory story(has_rule ? node::RuleSet() : node::RuleSet::all_but(rule), settings...);
+    CHECK(in_turn(tell(story)) == (has_rule ? expected.with : expected.without));
+    CHECK_MESSAGE(story.verdict().clean(), story.verdict().message());
+  }
+}
 
 }  // namespace torc::sim
