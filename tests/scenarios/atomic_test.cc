@@ -42,7 +42,7 @@ struct AtomicStory : Story {
   }
   bool ends_watch(const std::function<void()>& meanwhile) {
     resp::Transaction watching;
-    watching.on_watched("k", *get(0, "k"));
+    watching.on_watched("k", std::get<node::GetReply>(*get(0, "k")));
     meanwhile();
     const auto reply = call(0, *watching.take_request());
     return std::get<node::AtomicReply>(*reply).outcome.is_changed();
@@ -277,7 +277,7 @@ TEST_CASE("atomic: WATCH of an absent key notices a value that came and was purg
   }
   SUBCASE("it was never written") {}
   resp::Transaction watching;
-  watching.on_watched("k", *story.get(0, "k"));
+  watching.on_watched("k", std::get<node::GetReply>(*story.get(0, "k")));
   story.set(1, "k", "v");
   story.del(1, "k");
   REQUIRE(

@@ -165,7 +165,7 @@ TEST_CASE("transactions: a lock of format 3 goes by its slot") {
       slot.mutable_keys()->rbegin()->mutable_written()->set_value("5");
     }
     const auto version = std::get<node::GetReply>(*story.get(0, "c")).version;
-    const storage::OldForm form{.ballot = version};
+    const storage::OldForm form{.ballot = {version.hlc - 1, version.node}};
     const std::string locked =
         storage::encode({.version = version, .value = "1", .lock = slot.lock(), .old = form});
     const std::string decided =

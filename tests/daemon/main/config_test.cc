@@ -573,7 +573,7 @@ TEST_CASE("config: help and version are no errors") {
 
 TEST_CASE("config: the manual has the table of the code") {
   const std::string help = parse_flags({"--help"}).error().text;
-  const std::regex flag(R"(\n  --([a-z-]+)(?: (\S+))?  +([^\n]+))");
+  const std::regex flag(R"(\n  --([a-z-]+)(?: (\S+))?\s\s+([^\n]+))");
   std::string table = "| setting | value | meaning [default] |\n|---|---|---|\n";
   for (std::sregex_iterator row(help.begin(), help.end(), flag), end; row != end; ++row) {
     if (row->str(1) == "config") break;  // no setting follows

@@ -53,7 +53,7 @@ TEST_CASE("stored keys: so has a locked key of format 3") {
   slot.mutable_keys(0)->mutable_written()->set_value("new");
   slot.mutable_keys(1)->mutable_written();
   const auto old = [](storage::RecordView record) {
-    record.old = storage::OldForm{.ballot = kVersion};
+    record.old = storage::OldForm{.ballot = {1, {1}}};
     return storage::encode(record);
   };
   for (const auto state : {pb::OldDecision::PENDING, pb::OldDecision::COMMITTED}) {

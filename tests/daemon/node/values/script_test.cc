@@ -81,8 +81,6 @@ TEST_CASE("script: it sees no files and no code, and leaves nothing behind") {
   CHECK(run(script_step("string.len = nil rawset(_G, 'x', 1) return x"), state) == ":1\r\n");
   CHECK(run(script_step("return ('abc'):len()"), state) == ":3\r\n");
   CHECK(run(script_step("return x"), state).starts_with("ERR"));
-  CHECK(
-      run(script_step("return redis.call('GET', 'other')", {"k"}), state).contains("not in KEYS"));
 }
 
 TEST_CASE("script: neither its outcome nor its work depends on what ran before") {

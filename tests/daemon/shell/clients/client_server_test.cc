@@ -46,14 +46,14 @@ TEST_CASE("client server: while many requests run, each pipeline gets only one m
   Client second(daemon);
   first.write(commands);
   REQUIRE(daemon.run_until([&] { return daemon.waiting() >= 100; }));
-  std::string many = "MSET";
-  for (int i = 0; i < 500; ++i) many += " " + std::to_string(i) + " v";
+  std::string many = "DEL";
+  for (int i = 0; i < 500; ++i) many += " " + std::to_string(i);
   second.write(many + "\r\n");
   REQUIRE(daemon.run_until([&] { return daemon.waiting() >= 101; }));
   run_for(daemon, std::chrono::milliseconds(20));
   CHECK(daemon.waiting() == 101);
   daemon.answering = true;
-  CHECK(daemon.run_until([&] { return first.received.size() + second.received.size() == 2505; }));
+  CHECK(daemon.run_until([&] { return first.received.size() + second.received.size() == 2504; }));
 }
 
 TEST_CASE("client server: large MGETs that do not fit together are sent while they are read") {

@@ -50,12 +50,12 @@ TEST_CASE("client stop: a command on several keys goes on key by key, and is the
   Daemon daemon;
   Client client(daemon);
   daemon.answering = false;
-  client.write("MSET a 1 b 2\r\nPING\r\n");
+  client.write("DEL a b\r\nPING\r\n");
   REQUIRE(daemon.run_until([&] { return daemon.waiting() == 1; }));
   daemon.server->stop(ClientStop::kFinish);
   daemon.answering = true;
   REQUIRE(daemon.run_until([&] { return client.closed; }));
-  CHECK(client.received == "+OK\r\n");
+  CHECK(client.received == ":0\r\n");
 }
 
 }  // namespace torc::shell::client_stop_test
