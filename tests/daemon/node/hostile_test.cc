@@ -208,9 +208,9 @@ TEST_CASE("hostile: a batch is served up to its first entry that cannot be one")
   std::vector<std::string> broken;
   const std::string whole = store_entry(2, Verb::kWeak, later_record(cluster));
   for (size_t bytes = 1; bytes < whole.size(); ++bytes) broken.push_back(whole.substr(0, bytes));
-  constexpr auto kLongKey = static_cast<uint32_t>(kKeyBytesMax + 1);
+  constexpr auto kLongKey = static_cast<uint32_t>(kStoredKeyBytesMax + 1);
   for (const std::string& entry : {
-           bytes_of({.round = 2, .verb = Verb{9}}, ""),
+           bytes_of({.round = 2, .verb = Verb{10}}, ""),
            bytes_of({.round = 2, .verb = Verb{255}}, ""),
            bytes_of({.round = 2, .wanted = storage::Wanted{3}}, ""),
            bytes_of({.round = 2, .key_bytes = UINT32_MAX}, "k"),
@@ -247,7 +247,7 @@ TEST_CASE("hostile: a record that cannot be one is not stored, and the batch goe
   Cluster cluster;
   REQUIRE(cluster.writes("v", kAll));
   const std::string endless = storage::encode({.version = {UINT64_MAX, {9}}, .value = "forged"});
-  for (const Verb verb : {Verb::kStore, Verb::kSettle, Verb::kWeak, Verb::kRepair}) {
+  for (const Verb verb : {Verb::kStore, Verb::kIntend, Verb::kSettle, Verb::kWeak, Verb::kRepair}) {
     for (const std::string& record :
          {std::string(), std::string(40, '\xff'), later_record(cluster).substr(0, 5), endless}) {
       const auto answers = cluster.forge(store_entry(1, verb, record) + read_entry(2));
