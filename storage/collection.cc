@@ -89,7 +89,7 @@ std::optional<Elements> decode_collection(std::string_view bytes, size_t at_most
 bool is_well_formed(ValueType type, std::string_view bytes) {
   if (type == ValueType::kString) return true;
   const auto elements = decode_collection(bytes);
-  if (!elements || bytes.size() > kCollectionBytesMax) return false;
+  if (!elements || type == ValueType::kStream) return false;
   if (type == ValueType::kHash) return is_hash(*elements);
   if (type == ValueType::kSortedSet) return is_sorted_set(*elements);
   return type == ValueType::kList ||
@@ -138,6 +138,36 @@ Status walk_collection(ValueType type, std::string_view key, std::string_view by
       return status;
     count = std::min(2 * count, kBatchElementsMax);
   }
+}
+
+std::optional<std::string> flat_of(ValueType type, std::string_view key, std::string_view root,
+                                   PageSource& pages, size_t bytes_max) {
+  constexpr size_t kFrameBytesMax = 12;  // two lengths, or one and a score
+  if (type == ValueType::kStream) return std::nullopt;
+  tree::OrderedMap map(key, root, &pages);
+  const size_t size = type == ValueType::kSortedSet ? map.size() / 2 : map.size();
+  const uint64_t content =
+      tree::content_bytes(type, map.size(), map.key_bytes(), map.value_bytes());
+  if (content > bytes_max || size > (bytes_max - content) / kFrameBytesMax) return std::nullopt;
+  uint64_t unlimited = UINT64_MAX;
+  const std::vector<tree::Entry> entries = map.range(0, size, unlimited);
+  if (entries.empty()) return std::nullopt;
+  Elements elements;
+  std::vector<ScoredMember> members;
+  for (const tree::Entry& entry : entries) {
+    if (type == ValueType::kSortedSet) {
+      members.push_back({tree::score_in(entry.value), tree::name_in(type, entry.key)});
+      continue;
+    }
+    if (type != ValueType::kList) elements.push_back(tree::name_in(type, entry.key));
+    if (type != ValueType::kSet) elements.push_back(entry.value);
+  }
+  if (type == ValueType::kSet) std::ranges::sort(elements, precedes_in_set);
+  std::sort(members.begin(), members.end());
+  CollectionWriter flat(content);
+  for (const std::string_view element : elements) flat.add(element);
+  for (const ScoredMember& member : members) flat.add(member.score, member.name);
+  return flat.take();
 }
 
 CollectionWriter::CollectionWriter(size_t bytes) {

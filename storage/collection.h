@@ -23,9 +23,6 @@
 
 namespace torc::storage {
 
-// Of a flat value. Only earlier formats have stored such large ones.
-constexpr size_t kCollectionBytesMax = 4 << 20;
-
 // As the command TYPE answers.
 std::string_view name_of(ValueType type);
 std::optional<ValueType> type_named(std::string_view name);
@@ -47,6 +44,10 @@ std::vector<std::string> arguments_for(ValueType type, std::string_view bytes);
 Status walk_collection(ValueType type, std::string_view key, std::string_view bytes,
                        PageSource& pages,
                        const std::function<Status(std::vector<std::string> arguments)>& take);
+// The flat value with the elements of a root. Nullopt if it might have more than `bytes_max`, or
+// cannot be read.
+std::optional<std::string> flat_of(ValueType type, std::string_view key, std::string_view root,
+                                   PageSource& pages, size_t bytes_max);
 
 class CollectionWriter {
  public:

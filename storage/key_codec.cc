@@ -6,6 +6,8 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "storage/placed_keys.h"
+
 namespace torc::storage {
 namespace {
 
@@ -29,7 +31,10 @@ uint32_t read_big_endian(std::string_view bytes) {
 uint32_t position_of(std::string_view key) {
   // The high bits say in which partition a key is (placement/hash.h), so there they are all the
   // same.
-  return static_cast<uint32_t>(XXH3_64bits(key.data(), key.size()));
+  const auto hash = [](std::string_view bytes) {
+    return static_cast<uint32_t>(XXH3_64bits(bytes.data(), bytes.size()));
+  };
+  return is_reserved(key) && is_page_key(key) ? hash(neighbours_of_page(key)) : hash(key);
 }
 
 void append_data_key(std::string& out, uint32_t partition, std::string_view key) {

@@ -1,6 +1,9 @@
 #include "storage/page.h"
 
+#include <utility>
+
 #include "storage/causal.h"
+#include "storage/placed_keys.h"
 #include "storage/visit_records.h"
 
 namespace torc::storage {
@@ -29,20 +32,28 @@ Result<ReadPageResult> read_page(Engine& engine, const ReadPage& request) {
   size_t read_bytes = 0;
   size_t counted = 0;
   const auto is_full = [&] {
-    return !page.keys.empty() && (counted >= request.keys_max || bytes >= request.bytes_max ||
-                                  read_bytes >= kReadBytesMax);
+    return read_bytes > 0 && (counted >= request.keys_max || bytes >= request.bytes_max ||
+                              read_bytes >= kReadBytesMax);
   };
-  const auto next = visit_records(
-      engine, request.partition, request.from, kPositionsEnd, is_full,
-      [&](const StoredRecord& stored) {
-        read_bytes += stored.encoded.size();
-        counted += request.now_ms == 0 || stored.record.is_live(request.now_ms);
-        page.keys.push_back({std::string(stored.key.key), encode_outline(stored.record)});
-        bytes += page.keys.back().key.size() + page.keys.back().record.size();
-        page.is_cut = bytes >= kPositionBytesMax;
-        return !page.is_cut;
-      },
-      request.after);
+  std::optional<uint32_t> met_pages;  // of a collection, at this position
+  const auto visit = [&](const StoredRecord& stored) {
+    read_bytes += stored.encoded.size();
+    if (request.now_ms != 0 && is_page_key(stored.key.key)) {
+      met_pages = stored.key.position;
+      return false;
+    }
+    counted += request.now_ms == 0 || stored.record.is_live(request.now_ms);
+    page.keys.push_back({std::string(stored.key.key), encode_outline(stored.record)});
+    bytes += page.keys.back().key.size() + page.keys.back().record.size();
+    page.is_cut = bytes >= kPositionBytesMax;
+    return !page.is_cut;
+  };
+  auto next = visit_records(engine, request.partition, request.from, kPositionsEnd, is_full, visit,
+                            request.after);
+  while (next && met_pages) {
+    next = visit_records(engine, request.partition, *std::exchange(met_pages, {}), kPositionsEnd,
+                         is_full, visit, behind_page_keys());
+  }
   if (!next) return std::unexpected(next.error());
   page.next = *next;
   return page;

@@ -58,6 +58,19 @@ Generation generation_of_page(std::string_view key) {
           std::string(key.substr(kPlacedBytesMin))};
 }
 
+std::string neighbours_of_page(std::string_view key) {
+  constexpr uint64_t kNeighbours = 64;
+  assert(is_page_key(key));
+  constexpr size_t kNumberAt = kPlacedBytesMin - sizeof(uint64_t);
+  std::string name(key.substr(0, kNumberAt));
+  append_fixed(name, FixedReader(key.substr(kNumberAt)).take<uint64_t>() / kNeighbours);
+  return name;
+}
+
+std::string behind_page_keys() {
+  return std::string(kReservedPrefix) + static_cast<char>(kPageKind + 1);
+}
+
 std::optional<uint32_t> named_partition(std::string_view key) {
   if (!is_page_key(key) && !is_decision_key(key)) return std::nullopt;
   return behind_kind(key).take<uint32_t>();

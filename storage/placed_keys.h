@@ -32,6 +32,11 @@ std::string page_key(const Generation& generation, uint64_t number);
 bool is_page_key(std::string_view key);
 // REQUIRES: is_page_key(key).
 Generation generation_of_page(std::string_view key);
+// A key that stands for this page and 63 others of its generation. They share its position, so that
+// a scan passes them with one seek. REQUIRES: is_page_key(key).
+std::string neighbours_of_page(std::string_view key);
+// Sorts behind the keys of all pages, and before all later keys.
+std::string behind_page_keys();
 
 // Nullopt for any other key.
 std::optional<uint32_t> named_partition(std::string_view key);

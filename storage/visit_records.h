@@ -24,7 +24,8 @@ struct StoredRecord {
 
 // Visits the records in [from, end), whole positions at a time, until is_full(). Returns the
 // position to go on at; `end` when nothing is left. A visit that answers false ends the call, and
-// the rest of its position is left out. With `after`, a key at `from`, it begins behind that key.
+// the rest of its position is left out. With `after`, it begins behind the place of that key at
+// `from`.
 template <typename IsFull, typename Visit>
 Result<uint64_t> visit_records(Engine& engine, uint32_t partition, uint64_t from, uint64_t end,
                                IsFull is_full, Visit visit,
@@ -36,8 +37,8 @@ Result<uint64_t> visit_records(Engine& engine, uint32_t partition, uint64_t from
   uint64_t next = end;
   uint64_t last = from;
   Status damage;
-  const KeyRange range = after ? partition_range(partition, after, std::nullopt)
-                               : partition_range(partition, static_cast<uint32_t>(from));
+  KeyRange range = partition_range(partition, static_cast<uint32_t>(from));
+  if (after) range.begin.append(*after).push_back('\0');
   const Status scanned = engine.scan(
       range.begin, range.end, [&](std::string_view engine_key, std::string_view encoded) {
         const auto key = decode_data_key(engine_key);

@@ -2,11 +2,9 @@
 
 #include <rocksdb/sst_file_reader.h>
 
-#include <deque>
 #include <map>
 #include <memory>
 
-#include "storage/key_codec.h"
 #include "storage/reconcile.h"
 #include "storage/recovery/table_footer.h"
 #include "storage/rocks/rocks_status.h"
@@ -14,25 +12,32 @@
 
 namespace torc::storage {
 
-Status scan_loose_tables(const std::string& dir, const Engine::Visitor& visit) {
+Result<LooseTables> LooseTables::open(const std::string& dir) {
   const auto paths = list_files(dir, ".sst");
-  if (!paths) return paths.error();
-  const KeyRange range = data_range();
+  if (!paths) return std::unexpected(paths.error());
   rocksdb::Options options;
   options.env = env_with_checked_footers();
+  LooseTables loose;
+  for (const auto& path : *paths) {
+    loose.tables_.push_back(std::make_shared<rocksdb::SstFileReader>(options));
+    if (Status opened = from_rocks(loose.tables_.back()->Open(path)); !opened.ok())
+      return std::unexpected(opened);
+  }
+  return loose;
+}
+
+Status LooseTables::scan(const std::string& begin, const std::string& end,
+                         const Engine::Visitor& visit) const {
   const rocksdb::ReadOptions reading;  // the iterators refer to it
-  std::deque<rocksdb::SstFileReader> tables;
   std::multimap<std::string, std::unique_ptr<rocksdb::Iterator>> by_next_key;
   const auto enqueue = [&](std::unique_ptr<rocksdb::Iterator> it) {
-    if (!it->Valid() || it->key().compare(range.end) >= 0) return from_rocks(it->status());
+    if (!it->Valid() || it->key().compare(end) >= 0) return from_rocks(it->status());
     by_next_key.emplace(it->key().ToString(), std::move(it));
     return Status();
   };
-  for (const auto& path : *paths) {
-    if (Status opened = from_rocks(tables.emplace_back(options).Open(path)); !opened.ok())
-      return opened;
-    std::unique_ptr<rocksdb::Iterator> it(tables.back().NewIterator(reading));
-    it->Seek(range.begin);
+  for (const auto& table : tables_) {
+    std::unique_ptr<rocksdb::Iterator> it(table->NewIterator(reading));
+    it->Seek(begin);
     if (Status read = enqueue(std::move(it)); !read.ok()) return read;
   }
 

@@ -7,6 +7,7 @@
 
 #include "storage/key_codec.h"
 #include "storage/memory_engine.h"
+#include "storage/placed_keys.h"
 #include "storage/record.h"
 #include "tests/storage/same_position.h"
 
@@ -75,6 +76,19 @@ TEST_CASE("page: keys that were chosen for their position fill no more than a me
   CHECK(found.keys.size() > 12);
   CHECK(found.keys.size() < 20);
   CHECK(found.next == uint64_t{position} + 1);
+}
+
+TEST_CASE(
+    "page: a scan for living keys passes the pages of a collection, and a comparison does not") {
+  MemoryEngine engine;
+  for (uint64_t number = 0; number < 640; ++number)
+    store(engine, 7, page_key({7, 1, "large"}, number), std::string(12'000, 'p'));
+  for (int i = 0; i < 100; ++i) store(engine, 7, "key" + std::to_string(i), "v");
+  const auto living = page(engine, {7, 0, 1000, 1 << 20, std::nullopt, 1});
+  CHECK(living.keys.size() == 100);
+  CHECK(living.next == kPositionsEnd);
+  const auto all = page(engine, {7, 0, 1000, 1 << 20});
+  CHECK(std::ranges::any_of(all.keys, is_page_key, &ReadPageResult::Key::key));
 }
 
 TEST_CASE("page: a damaged record is an error, not a missing key") {

@@ -27,10 +27,10 @@ TEST_CASE("loose tables: each key comes once, with its newest record from whiche
     found[std::string(decode_data_key(key)->key)] += RecordView::parse(record)->version.hlc;
     return true;
   };
-  CHECK(scan_loose_tables(dir.data(), add).ok());
+  CHECK(LooseTables::open(dir.data())->scan(data_range().begin, data_range().end, add).ok());
   CHECK((found == Versions{{"a", 3}, {"b", 4}, {"c", 5}}));
   std::filesystem::resize_file(files_of(dir.data(), ".sst").at(0), 100);
-  CHECK(scan_loose_tables(dir.data(), add).code() == StatusCode::kCorruption);
+  CHECK(LooseTables::open(dir.data()).error().code() == StatusCode::kCorruption);
 }
 
 }  // namespace

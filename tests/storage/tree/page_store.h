@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "storage/tree/node.h"
+#include "storage/tree/page_walk.h"
 #include "storage/tree/pages.h"
 
 namespace torc::storage {
@@ -40,8 +41,11 @@ class PageStore : public PageSource {
         fetch();
         continue;
       }
-      for (const uint64_t number : done->deleted)
-        REQUIRE(pages.erase({key, generation_of(root), number}) == 1);
+      // A copy has no pages under its free numbers.
+      for (const uint64_t number : done->deleted) {
+        const bool was_there = pages.erase({key, generation_of(root), number}) == 1;
+        REQUIRE((was_there || copied.contains(generation_of(root))));
+      }
       for (Checkpoint::Page& page : done->written) {
         written_bytes += page.bytes.size();
         pages[{key, page.id.generation, page.id.number}] = {page.id.checksum,
@@ -56,6 +60,18 @@ class PageStore : public PageSource {
 
   void settle(const std::string& key, std::string& root) {
     while (needs_checkpoint(root)) run_checkpoint(key, root);
+  }
+
+  void copy(const std::string& from, const std::string& to, std::string& root) {
+    copied.insert(++generations);
+    for (tree::PageWalk walk(root); !walk.is_done();) {
+      for (const PageId& id : walk.next(1000).pages) {
+        const Stored& page = pages.at({from, id.generation, id.number});
+        walk.visit(page.bytes);
+        pages[{to, generations, id.number}] = page;
+      }
+    }
+    root = tree::with_generation(root, generations);
   }
 
   size_t bytes() const {
@@ -73,6 +89,7 @@ class PageStore : public PageSource {
   std::set<Name> fetched;
   std::set<Name> wished;
   uint64_t generations = 0;
+  std::set<uint64_t> copied;  // of these
   size_t written = 0;
   size_t written_bytes = 0;
   size_t deleted = 0;
