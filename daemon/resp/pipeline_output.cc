@@ -60,7 +60,8 @@ void Pipeline::on_output_taken(bool is_sending) {
 }
 
 void Pipeline::check_output() {
-  if (answer_bytes() > limits_.output_bytes_max) overflow();
+  // The reply of a whole collection can be larger than the limit, and has a permit.
+  if (answer_bytes() > limits_.output_bytes_max + permitted_answer_bytes()) overflow();
 }
 
 void Pipeline::overflow() {

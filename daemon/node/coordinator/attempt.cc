@@ -215,6 +215,8 @@ void Attempt::on_wake() {
     if (tries_ < 2 && (round_.repeated >> owner & 1) == 0)
       extended_until_ = std::max(extended_until_, moved + request_timeout(*context_.cluster.view));
   });
+  if (execution_ != nullptr)
+    extended_until_ = std::max(extended_until_, execution_->extended_until());
   if (!drop_overdue()) return;
   if (stage_ == Stage::kWaiting) return start_round();
   if (stage_ == Stage::kHolding) {
@@ -345,6 +347,7 @@ void Attempt::go_on_with_ballot() {
     return start_round();
   }
   is_steady_ = false;
+  commands_.front().deadline = std::max(commands_.front().deadline, extended_until_);
   deliver(commands_.front(), {.way = Outcome::Way::kNeedsBallot});
   end(1);
 }

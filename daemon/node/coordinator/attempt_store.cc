@@ -100,7 +100,8 @@ void Attempt::execute(std::span<const Command> commands, const Copy& base, RunFa
   const Command& last = commands_[taken_ - 1];
   execution_ = std::make_shared<Execution>(
       context_,
-      Execution::Work{std::move(run), runs_script, last.id, last.deadline,
+      Execution::Work{std::move(run), runs_script, last.id,
+                      std::max(last.deadline, extended_until_),
                       [this](std::string_view) { return ballot_; },
                       [this, done](Execution::End how, const ErrorReply& error) {
                         on_executed(how, error, *done);
@@ -112,6 +113,7 @@ void Attempt::execute(std::span<const Command> commands, const Copy& base, RunFa
 
 void Attempt::on_executed(Execution::End how, const ErrorReply& error, Run& run) {
   constexpr uint32_t kOvertakenMax = 8;
+  extended_until_ = std::max(extended_until_, execution_->extended_until());
   stop_running();
   switch (how) {
     case Execution::End::kDone:

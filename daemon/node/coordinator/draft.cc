@@ -27,6 +27,11 @@ Outcome wrong_type(bool is_causal) {
   return {ErrorReply{ErrorReply::kWrongType, wrong_type_text(is_causal)}};
 }
 
+ErrorReply too_many_pages() {
+  return {ErrorReply::kTooBig, "it would read more than " + std::to_string(PageSet::kUsedMax) +
+                                   " pages of large collections: name fewer elements at once"};
+}
+
 Keyspace keyspace_for(std::span<Key> keys, const RunFacts& facts) {
   Keyspace keyspace{
       .keys = keys,
@@ -88,6 +93,7 @@ Outcome Draft::run(const Command& command) {
 
 bool Draft::has_done_enough() const {
   return answer_bytes_ > kAnswerBytesMax ||
+         (facts_.pages != nullptr && facts_.pages->has_used_enough()) ||
          work_ > (facts_.may_take_long ? kWorkMax : kQuickWorkMax);
 }
 
@@ -139,7 +145,7 @@ Key Draft::key() {
   return key;
 }
 
-std::string Draft::intend(AtomicState state, std::string_view decision) {
+std::string Draft::intend(Key changed, std::string_view decision) {
   assert(has_value_ && facts_.ballot);
   const std::string kept = std::move(value_);  // after a checkpoint
   const std::string log_before = log_.encode(facts_.ballot, false);
@@ -147,7 +153,13 @@ std::string Draft::intend(AtomicState state, std::string_view decision) {
   if (!kept.empty()) before.value = kept;
   before.log = log_before;
 
-  set(std::move(state));
+  set(std::move(changed.state));
+  if (changed.key_of_pages() != key_ && record_.type != ValueType::kString &&
+      storage::generation_of(record_.value) != 0) {
+    auto root = facts_.pages->copy(changed.key_of_pages(), key_, record_.value);
+    if (!root) return {};
+    record_.value = value_ = *std::move(root);
+  }
   if (needs_checkpoint() && storage::generation_of(record_.value) == 0 && !write_pages()) return {};
   log_.changed = log_.made = facts_.ballot.hlc;
   const std::string log_after = log_.encode(facts_.ballot, false);
@@ -295,8 +307,10 @@ Outcome Draft::apply_steps(const pb::AtomicCommand& command) {
 
   Key changed = key();
   Keyspace keyspace = keyspace_for({&changed, 1}, facts_);
+  const PageSet::Mark mark = facts_.pages != nullptr ? facts_.pages->mark() : PageSet::Mark();
   reply.outcome = apply(command, keyspace);
   work_ += keyspace.work;
+  if (facts_.pages != nullptr && facts_.pages->refuses_since(mark)) return {too_many_pages()};
   answer_bytes_ += keyspace.answer_bytes();
   note_needs(keyspace, facts_, run_);
   if (!keyspace.lacking.empty()) return {.way = Outcome::Way::kNeedsKeys};

@@ -32,7 +32,7 @@ class Draft {
   bool is_causal() const { return is_causal_; }
   bool is_as_watched(const pb::AtomicCommand& command) const;
   // The intent, in place of finish().
-  std::string intend(AtomicState state, std::string_view decision);
+  std::string intend(Key changed, std::string_view decision);
   size_t value_bytes() const { return record_.value.size(); }
 
  private:
@@ -72,5 +72,6 @@ Keyspace keyspace_for(std::span<Key> keys, const RunFacts& facts);
 void note_needs(const Keyspace& keyspace, const RunFacts& facts, Run& run);
 
 Outcome wrong_type(bool is_causal);
+ErrorReply too_many_pages();
 
 }  // namespace torc::node

@@ -1,6 +1,6 @@
 // Execution: repeats a run until it has the pages that it needs, on another thread if it takes
-// long, and then stores the pages that it has made. For attempts and transactions whose first run
-// was not enough.
+// long, and then stores the pages that it has made or copies. For attempts and transactions whose
+// first run was not enough.
 #pragma once
 
 #include <cstdint>
@@ -39,6 +39,8 @@ class Execution final : public Requester {
   void start(Run::Need need);
   // No function of the work is called any more, but for a run that has begun.
   void cancel();
+  // The deadline of large work begins anew with each page; else it is zero.
+  Instant extended_until() const;
 
   void on_outcome(uint32_t place, Outcome& outcome) override;
 
@@ -50,10 +52,19 @@ class Execution final : public Requester {
     Run::Need need = Run::Need::kNothing;
   };
 
+  // What it does with `pages_`.
+  enum class Stage : uint8_t { kFetching, kStoring, kReadingCopied };
+
   void go_on();
   void run();
   void fetch_wanted();
+  void fetch(Stage stage, std::vector<PageSet::Page> pages, size_t bytes);
+  void store_all(std::vector<PageSet::Page> pages);
+  void copy_next();
+  void store_copied();
   void fill();
+  void keep(uint32_t place, PageBytes bytes);
+  bool caches() const;
   void read(uint32_t place, Level level);
   void store(uint32_t place);
   void begin(uint32_t place, Command&& command, size_t bytes);
@@ -65,7 +76,7 @@ class Execution final : public Requester {
   Work work_;
   const std::shared_ptr<Shared> shared_;
   bool takes_long_ = false;
-  bool is_storing_ = false;
+  Stage stage_ = Stage::kFetching;
   bool has_ended_ = false;
   Jobs::Id job_ = 0;
   Permit permit_;
@@ -73,6 +84,9 @@ class Execution final : public Requester {
   std::vector<bool> is_missed_;       // by the first owner
   uint32_t next_ = 0;
   Window window_;
+  std::vector<PageSet::TreeCopy> copies_;  // the last one is under way
+  size_t moved_bytes_ = 0;
+  Instant moved_at_{};
 };
 
 }  // namespace torc::node

@@ -45,11 +45,35 @@ void PageCache::add(const storage::PageId& id, PageBytes bytes) {
 }
 
 std::optional<std::string_view> PageSet::find(std::string_view key, const storage::PageId& id) {
-  if (const auto at = pages_.find(id); at != pages_.end()) return *at->second;
-  if (const PageBytes* const cached = cache_ != nullptr ? cache_->find(id) : nullptr)
-    return **cached;
-  if (wanted_.empty() || wanted_.back().id != id) wanted_.push_back({std::string(key), id});
-  return std::nullopt;
+  auto at = pages_.find(id);
+  if (at == pages_.end()) {
+    if (const PageBytes* const cached = cache_ != nullptr ? cache_->find(id) : nullptr)
+      return **cached;
+    at = pages_.try_emplace(id).first;
+  }
+  Known& page = at->second;
+  if (std::exchange(page.used_in, run_) != run_) {
+    ++used_;
+    if (page.bytes == nullptr) wanted_.push_back({std::string(key), id});
+  }
+  if (page.bytes == nullptr) return std::nullopt;
+  return *page.bytes;
+}
+
+bool PageSet::refuses_since(const Mark& mark) {
+  if (used_ - mark.used <= kUsedMax) return false;
+  for (; wanted_.size() > mark.wanted; wanted_.pop_back()) pages_.erase(wanted_.back().id);
+  used_ = mark.used;
+  return true;
+}
+
+std::optional<std::string> PageSet::copy(std::string_view from, std::string_view to,
+                                         std::string_view root) {
+  lacks_generation_ |= generation_ == 0;
+  if (lacks()) return std::nullopt;
+  copies_.push_back(
+      {std::string(from), std::string(to), generation_, storage::tree::PageWalk(root)});
+  return storage::tree::with_generation(root, generation_++);
 }
 
 Result<std::optional<std::string>> PageSet::checkpoint(std::string_view key,
@@ -78,17 +102,18 @@ void PageSet::prepare(PageCache* cache, uint64_t generation) {
   generation_ = generation >> 1 | 1;
   lacks_generation_ = false;
   made_.clear();
+  copies_.clear();
+  used_ = 0;
+  ++run_;
 }
 
 std::vector<PageSet::Page> PageSet::take_wanted() {
-  std::ranges::sort(wanted_, {}, &Page::id);
-  wanted_.erase(std::ranges::unique(wanted_, {}, &Page::id).begin(), wanted_.end());
   return std::exchange(wanted_, {});
 }
 
 void PageSet::add(const storage::PageId& id, PageBytes bytes) {
   bytes_ += bytes->size();
-  pages_.emplace(id, std::move(bytes));
+  pages_[id].bytes = std::move(bytes);
 }
 
 std::vector<PageSet::Page> PageSet::take_changes() {

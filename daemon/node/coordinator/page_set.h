@@ -12,6 +12,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "storage/tree/page_walk.h"
 #include "storage/tree/pages.h"
 
 namespace torc::node {
@@ -48,6 +49,21 @@ class PageSet final : public storage::PageSource {
     storage::PageId id;
     PageBytes bytes{};  // of one that is to be stored; null: it is to be deleted
   };
+  // Of all pages of a root, into a new generation of another key.
+  struct TreeCopy {
+    std::string from;
+    std::string to;
+    uint64_t generation;
+    storage::tree::PageWalk walk;
+  };
+  // How far a run has come.
+  struct Mark {
+    size_t used = 0;
+    size_t wanted = 0;
+  };
+
+  // That one command or transaction reads.
+  static constexpr size_t kUsedMax = 20'000;
 
   explicit PageSet(PageCache* cache = nullptr) : cache_(cache) {}
 
@@ -56,10 +72,19 @@ class PageSet final : public storage::PageSource {
   // The root after a checkpoint, whose pages are then to be stored; nullopt while it lacks
   // something. A root with pages must be the same in all runs.
   Result<std::optional<std::string>> checkpoint(std::string_view key, std::string_view root);
+  // The root for the key `to`, whose pages are then to be copied; nullopt while it lacks something.
+  std::optional<std::string> copy(std::string_view from, std::string_view to,
+                                  std::string_view root);
+
+  Mark mark() const { return {used_, wanted_.size()}; }
+  // Whether the run has used too many pages since; then it wants none of these any more.
+  bool refuses_since(const Mark& mark);
+  // The run is to take no further command.
+  bool has_used_enough() const { return used_ > kUsedMax / 5; }
 
   // The run is void, and is to be repeated when the wanted pages are here.
   bool lacks() const { return !wanted_.empty() || lacks_generation_; }
-  bool has_changes() const { return !changed_.empty() || !made_.empty(); }
+  bool has_changes() const { return !changed_.empty() || !made_.empty() || !copies_.empty(); }
 
   // ---- Between two runs
 
@@ -68,16 +93,25 @@ class PageSet final : public storage::PageSource {
   std::vector<Page> take_wanted();
   void add(const storage::PageId& id, PageBytes bytes);
   std::vector<Page> take_changes();
+  std::vector<TreeCopy> take_copies() { return std::move(copies_); }
   size_t bytes() const { return bytes_; }
 
  private:
+  struct Known {
+    PageBytes bytes{};     // null: it is wanted
+    uint32_t used_in = 0;  // the last such run
+  };
+
   PageCache* cache_;
-  std::map<storage::PageId, PageBytes> pages_;
+  std::map<storage::PageId, Known> pages_;
+  uint32_t run_ = 1;
+  size_t used_ = 0;  // in this run, but for those in the cache
   size_t bytes_ = 0;
   std::vector<Page> wanted_;
   std::map<std::string, std::string, std::less<>> roots_;  // after their checkpoints, by key
   std::vector<Page> changed_;                              // by these
   std::vector<Page> made_;                                 // new generations of this run
+  std::vector<TreeCopy> copies_;                           // likewise
   uint64_t generation_ = 0;                                // the next; 0: it has none
   bool lacks_generation_ = false;
 };

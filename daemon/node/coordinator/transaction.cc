@@ -301,10 +301,7 @@ void Transaction::run() {
 
   const auto then = [this, alive = weak_from_this()](Execution::End how, const ErrorReply& error) {
     const auto self = alive.lock();
-    runtime_.inner.cancel(run_timer_);
-    if (how == Execution::End::kDone) return on_run(run_->need);
-    how == Execution::End::kFailed ? fail(error) : fail();
-    begin(Step::kResolve);
+    on_executed(how, error);
   };
   const auto ballot_of = [this](std::string_view key) {
     return std::ranges::lower_bound(parts_, key, {}, &Part::key)->ballot;
@@ -317,11 +314,29 @@ void Transaction::run() {
                       runs_script, clients_.front().id, deadline_, ballot_of, then},
       std::move(pages));
   execution_->start(need);
-  run_timer_ = runtime_.inner.at(deadline_ - kCommitTimeMin, [this, then] {
+  await_execution();
+}
+
+void Transaction::await_execution() {
+  run_timer_ = runtime_.inner.at(deadline_ - kCommitTimeMin, [this, alive = weak_from_this()] {
+    const auto self = alive.lock();
+    if (execution_->extended_until() > deadline_) {
+      deadline_ = execution_->extended_until();
+      return await_execution();
+    }
     execution_->cancel();
-    then(Execution::End::kFailed,
-         {ErrorReply::kUnavailable, "nothing has happened: other work has kept this daemon busy"});
+    on_executed(
+        Execution::End::kFailed,
+        {ErrorReply::kUnavailable, "nothing has happened: other work has kept this daemon busy"});
   });
+}
+
+void Transaction::on_executed(Execution::End how, const ErrorReply& error) {
+  runtime_.inner.cancel(run_timer_);
+  deadline_ = std::max(deadline_, execution_->extended_until());
+  if (how == Execution::End::kDone) return on_run(run_->need);
+  how == Execution::End::kFailed ? fail(error) : fail();
+  begin(Step::kResolve);
 }
 
 void Transaction::on_run(Run::Need need) {
@@ -432,6 +447,7 @@ void Transaction::fail(std::optional<ErrorReply> error, bool may_pass) {
 void Transaction::end() {
   if (!on_end_) return;
   runtime_.inner.cancel(renewal_);
+  end_.deadline = deadline_;
   end_.answered = has_failed_ ? 0 : run_->replies.size();
   for (size_t i = 0; i < end_.answered; ++i)
     runtime_.answer(clients_[i].id, std::move(run_->replies[i]), deadline_);

@@ -26,7 +26,8 @@ class Transaction final : public Requester {
     size_t answered = 0;
     std::optional<ErrorReply> error{};  // none: it has met other writes, or had enough work
     bool may_pass = false;              // the error
-    bool is_shared = false;             // it may not be each client's
+    Instant deadline{};      // later than its clients', if it has gone through many pages
+    bool is_shared = false;  // it may not be each client's
   };
 
   // REQUIRES: all clients have one level.
@@ -72,6 +73,8 @@ class Transaction final : public Requester {
   void forget(size_t place);
   void renew_later();
   void run();
+  void await_execution();
+  void on_executed(Execution::End how, const ErrorReply& error);
   void on_run(Run::Need need);
   void commit();
   void on_committed(Outcome& outcome);
@@ -88,7 +91,7 @@ class Transaction final : public Requester {
   CoordinatorContext& context_;
   Runtime& runtime_;
   const std::vector<Client> clients_;
-  const Instant deadline_;
+  Instant deadline_;
   std::function<void(const End&)> on_end_;
   std::vector<Part> parts_;  // by key
   std::shared_ptr<TransactionRun> run_;

@@ -174,6 +174,7 @@ void TransactionQueue::on_end(const Numbers& numbers, const Transaction::End& en
       auto moved = entries_.extract(numbers[i]);
       moved.key() = ++last_number_;
       Entry& last = entries_.insert(std::move(moved)).position->second;
+      last.client.deadline = std::max(last.client.deadline, end.deadline);
       enter_lines(last_number_, last);
       wait(last_number_, last);
     } else {

@@ -29,7 +29,10 @@ class Drafts {
   }
 
   Run::Need need() const { return run_.need; }
-  bool has_done_enough() const { return work_ > (facts_.may_take_long ? kWorkMax : kQuickWorkMax); }
+  bool has_done_enough() const {
+    return work_ > (facts_.may_take_long ? kWorkMax : kQuickWorkMax) ||
+           (work_ > 0 && facts_.pages->has_used_enough());
+  }
 
   Reply run(const TransactionRequest& request, Names& others) {
     places_.clear();
@@ -77,15 +80,18 @@ class Drafts {
 
   // Only now, so that all requests have named the pages and keys that they lack.
   void finish() {
+    if (facts_.pages->refuses_since({})) {
+      transaction_.error = too_many_pages();
+      return;
+    }
     if (facts_.pages->lacks() && run_.need == Run::Need::kNothing) run_.need = Run::Need::kPages;
     if (lacks_keys_ && run_.need == Run::Need::kNothing) run_.need = Run::Need::kKeys;
     size_t bytes = 0;
     for (size_t i = 0; i < keys_.size() && run_.need == Run::Need::kNothing; ++i) {
       KeyRun& key = transaction_.keys[i];
       key.is_intent = keys_[i].is_written;
-      key.record = key.is_intent
-                       ? drafts_[i].intend(std::move(keys_[i].state), transaction_.decision)
-                       : drafts_[i].finish();
+      key.record = key.is_intent ? drafts_[i].intend(std::move(keys_[i]), transaction_.decision)
+                                 : drafts_[i].finish();
       key.needs_checkpoint = drafts_[i].needs_checkpoint();
       bytes += key.is_intent ? drafts_[i].value_bytes() : 0;
     }

@@ -1,5 +1,6 @@
 #include "daemon/node/values/call.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "storage/tree/layout.h"
@@ -111,6 +112,31 @@ void Call::put(size_t i, AtomicState state) {
   written.state = std::move(state);
 }
 
+void Call::copy(size_t from, size_t to) {
+  if (is_void()) return;
+  const Key& source = key(from);
+  put(to, source.state);
+  key(to).copied_from = source.key_of_pages();
+}
+
+void Call::expect_listing(uint64_t bytes_min, uint64_t likely_bytes) {
+  if (is_void()) return;
+  if (caller_.step == nullptr || caller_.step->kind() != pb::AtomicStep::CALL) {
+    if (bytes_min > keyspace.room) fail(kTooMuch);
+    return;
+  }
+  if (!std::exchange(keyspace.is_listing, true))
+    keyspace.room += kListingBytesMax - kOutcomeBytesMax;
+  if (bytes_min > keyspace.room) return fail(kListsTooMuch);
+  const size_t bytes = std::min(likely_bytes, keyspace.room);
+  if (keyspace.returned_bytes_max == 0 ||
+      keyspace.answer_bytes() + keyspace.withheld_bytes + bytes <= keyspace.returned_bytes_max) {
+    return out_.reserve(bytes);
+  }
+  keyspace.withheld_bytes += bytes;
+  fail("BUSY the answer waits for room");
+}
+
 void Call::reveal() {
   if (!caller_.may_read)
     fail("NOPERM '" + lower_case(arguments[0]) +
@@ -119,7 +145,8 @@ void Call::reveal() {
 
 void Call::show(std::string_view text) {
   reveal();
-  if (out_.size() + text.size() > keyspace.room) fail(kTooMuch);
+  if (out_.size() + text.size() > keyspace.room)
+    fail(keyspace.is_listing ? kListsTooMuch : kTooMuch);
   if (!failed()) reply.bulk(text);
 }
 

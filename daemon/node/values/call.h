@@ -96,11 +96,16 @@ class Call {
   // The same for a key of any type, which loses its expiry.
   void replace(size_t i, ValueType type, CollectionWriter collection);
   void put(size_t i, AtomicState state);
+  // With its expiry. It reads no page, whatever the size.
+  void copy(size_t from, size_t to);
 
   // ---- What comes from a value
 
   // Fails unless the caller may read.
   void reveal();
+  // Before elements of a large collection are read for the reply. Fails if it has no room for
+  // them, or if the client has yet to make room.
+  void expect_listing(uint64_t bytes_min, uint64_t likely_bytes);
   void show(std::string_view text);
   void show(double score);
   void show_count(size_t count) { reply.integer(static_cast<int64_t>(count)); }

@@ -21,6 +21,10 @@ constexpr const char* kWrongType =
 constexpr const char* kTooMuch = "TOOBIG the answers have more than 16 MiB together";
 // Of an outcome: the largest value, the framing of RESP, and short answers beside it.
 constexpr size_t kOutcomeBytesMax = kValueBytesMax + (256 << 10);
+// Of one that lists elements of a large collection for a client.
+constexpr size_t kListingBytesMax = 128 << 20;
+constexpr const char* kListsTooMuch =
+    "TOOBIG the answers have more than 128 MiB together: read the collection in parts";
 
 // Work is counted in instructions of Lua, and all else by about how long it takes. A script ends
 // at this much, a tenth of a second or so, and an attempt takes no further command.
@@ -49,6 +53,10 @@ struct Key {
   std::string_view name{};
   AtomicState state{};
   bool is_written = false;  // be it the value that was there
+  // The value is a copy of this key's, whose pages serve it until it is stored.
+  std::optional<std::string_view> copied_from{};
+
+  std::string_view key_of_pages() const { return copied_from.value_or(name); }
 };
 
 struct Keyspace {
@@ -64,6 +72,9 @@ struct Keyspace {
   bool has_begun_lifetime = false;
   uint64_t work = 0;
   size_t room = kOutcomeBytesMax;  // for the values in the outcome
+  bool is_listing = false;         // the room has grown to kListingBytesMax
+  size_t returned_bytes_max = 0;   // of the command
+  size_t withheld_bytes = 0;       // about, of the replies that were not made because of that
   // A few bytes of a transaction could else fill and delete 16 MiB hundreds of times.
   size_t zeros_left = kValueBytesMax;
   std::vector<pb::Publication> publications{};
@@ -74,7 +85,7 @@ struct Keyspace {
   // Likewise these keys, which stand here as absent ones (other_keys.h).
   std::map<std::string, Key, std::less<>> lacking{};
 
-  size_t answer_bytes() const { return kOutcomeBytesMax - room; }
+  size_t answer_bytes() const { return (is_listing ? kListingBytesMax : kOutcomeBytesMax) - room; }
 
   // Null if it is none of these keys.
   Key* find(std::string_view name) {

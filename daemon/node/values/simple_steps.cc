@@ -6,6 +6,7 @@
 #include "daemon/node/time/expiry_clock.h"
 #include "daemon/node/values/numbers.h"
 #include "daemon/node/values/words.h"
+#include "storage/tree/layout.h"
 
 namespace torc::node {
 namespace {
@@ -167,6 +168,11 @@ pb::StepOutcome run_simple_step(const pb::AtomicStep& step, Key& key, Keyspace& 
       state.expires_at_ms = expiry_of(step, state, from_ms);
       state.value = step.value();
       state.type = static_cast<ValueType>(step.type());
+      if (state.type != ValueType::kString &&
+          !storage::tree::stays_flat(state.type, step.value(), keyspace.limits)) {
+        if (auto root = storage::tree::root_of(state.type, step.value(), keyspace.limits))
+          state.value = std::move(root);
+      }
       break;
     case pb::AtomicStep::DELETE:
       state = {};

@@ -75,8 +75,12 @@ bool returns_value(const pb::AtomicStep& step) {
 }
 
 bool takes_long(const pb::AtomicCommand& command, size_t value_bytes) {
-  for (const pb::AtomicStep& step : command.steps())
+  for (const pb::AtomicStep& step : command.steps()) {
+    // A collection that is set may become a tree.
+    constexpr size_t kQuickFlatBytesMax = 32 << 10;
+    if (step.type() != 0 && step.value().size() > kQuickFlatBytesMax) return true;
     value_bytes += step.value().size() + kWorkPerScriptByte * step.script().size();
+  }
   return value_bytes > kQuickWorkMax && std::ranges::any_of(command.steps(), has_reply);
 }
 
@@ -87,7 +91,7 @@ bool has_script(const pb::AtomicCommand& command) {
 pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace) {
   // Where the size of the outcome cannot be told before, the steps are undone if it is too large.
   pb::AtomicOutcome outcome;
-  const size_t bytes_max = command.returned_bytes_max();
+  const size_t bytes_max = keyspace.returned_bytes_max = command.returned_bytes_max();
   const bool is_simple =
       keyspace.keys.size() == 1 && std::ranges::none_of(command.steps(), has_reply);
   std::vector<Key> before;
@@ -114,11 +118,12 @@ pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace) {
     if (step.publishes() && keyspace.publications.size() > published)
       keyspace.publications.back().set_step(outcome.steps_size() - 1);
   }
-  if (const size_t bytes = keyspace.answer_bytes();
+  if (const size_t bytes = keyspace.answer_bytes() + keyspace.withheld_bytes;
       !is_simple && bytes_max != 0 && bytes > bytes_max) {
     std::ranges::move(before, keyspace.keys.begin());
     outcome.Clear();
-    outcome.set_refused_bytes(bytes);
+    // With a margin, or a collection that keeps growing would never fit.
+    outcome.set_refused_bytes(keyspace.is_listing ? bytes + bytes / 8 : bytes);
     return outcome;
   }
   for (pb::Publication& publication : keyspace.publications)

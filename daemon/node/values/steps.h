@@ -19,7 +19,7 @@ bool has_script(const pb::AtomicCommand& command);
 
 // Runs all steps of the command in order. A step that ends in an error changes nothing, unless it
 // is a script, and the others still count. The values in the outcome have at most kOutcomeBytesMax
-// together. Beyond kAllWorkMax all steps end in an error and nothing changes.
+// together, or kListingBytesMax. Beyond kAllWorkMax all steps end in an error and nothing changes.
 pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace);
 // The same for one key.
 pb::AtomicOutcome apply(const pb::AtomicCommand& command, AtomicState& state, uint64_t now_ms,

@@ -153,6 +153,12 @@ void set_at(const Arguments& arguments, Connection& connection, Action& action) 
   for (size_t i = 3; i < arguments.size(); i += 2) {
     if (i + 1 < arguments.size() && equals_word(arguments[i], "TYPE")) {
       const auto named = storage::type_named(lower_case(arguments[i + 1]));
+      constexpr size_t kElementsMax = 1 << 20;  // as many as the words of a command
+      if (named != node::ValueType::kString &&
+          storage::count_elements(arguments[2]) > kElementsMax &&
+          storage::count_elements(arguments[2]) < arguments[2].size()) {
+        return answer_error("TOOBIG the value has too many elements for one command", action);
+      }
       if (!named || !storage::is_well_formed(*named, arguments[2]))
         return answer_error("ERR the value is not one of this type, as a backup holds it", action);
       type = *named;

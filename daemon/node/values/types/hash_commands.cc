@@ -32,7 +32,7 @@ void hget(Call& call) {
 void hgetall(Call& call) {
   Dictionary hash(call, 1, kHash);
   const bool wants_both = call.is(0, "HGETALL");
-  wants_both ? hash.expect_reply(hash.all()) : expect_elements(call, hash.size());
+  hash.expect_reply(hash.all(), wants_both);
   const Elements elements = hash.elements();
   wants_both ? call.reply.map(elements.size() / 2) : call.reply.array(elements.size() / 2);
   for (size_t i = call.is(0, "HVALS") ? 1 : 0; i < elements.size(); i += wants_both ? 1 : 2)

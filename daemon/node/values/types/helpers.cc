@@ -37,12 +37,6 @@ std::optional<size_t> NameIndex::find(std::string_view name) {
   return found->second;
 }
 
-void expect_elements(Call& call, size_t count, uint64_t bytes) {
-  constexpr size_t kFrameBytesMin = 6;
-  const size_t room = call.keyspace.room;
-  if (bytes > room || count > (room - bytes) / kFrameBytesMin) call.fail(kTooMuch);
-}
-
 Elements words_from(const Call& call, size_t first) {
   Elements words;
   words.reserve(call.size() - first);
@@ -52,9 +46,10 @@ Elements words_from(const Call& call, size_t first) {
 
 std::vector<size_t> pick_at_random(Call& call, int64_t count, size_t size) {
   constexpr uint64_t kWorkPerPick = 10;
+  constexpr size_t kFrameBytesMin = 6;
   if (size == 0) return {};
   const size_t wanted = count < 0 ? static_cast<size_t>(-count) : std::min<size_t>(count, size);
-  expect_elements(call, wanted);
+  if (wanted > call.keyspace.room / kFrameBytesMin) call.fail(kTooMuch);
   if (call.failed() || !call.spend(kWorkPerPick * wanted)) return {};
   std::vector<size_t> picked(wanted);
   if (count < 0) {

@@ -45,9 +45,6 @@ class NameIndex {
   std::unordered_map<std::string_view, size_t, KeyHash> places_;
 };
 
-// Fails if a reply has no room for so many elements that have so many bytes together, or more.
-void expect_elements(Call& call, size_t count, uint64_t bytes = 0);
-
 inline uint64_t work_to_sort(size_t count) {
   return count * std::bit_width(count);
 }

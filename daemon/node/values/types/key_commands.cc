@@ -77,7 +77,7 @@ void rename(Call& call) {
   const bool only_new = call.is(0, "RENAMENX");
   if (only_new && call.exists(2)) return call.reply.integer(0);
   if (call[1] != call[2]) {
-    call.put(2, StoredCollection::copy_of(call, 1));
+    call.copy(1, 2);
     call.put(1, {});
   }
   only_new ? call.reply.integer(1) : call.reply.simple("OK");
@@ -96,7 +96,7 @@ void copy(Call& call) {
   }
   if (call[1] == call[2]) call.fail("ERR source and destination objects are the same");
   const bool copies = call.exists(1) && (replaces || !call.exists(2));
-  if (copies) call.put(2, StoredCollection::copy_of(call, 1));
+  if (copies) call.copy(1, 2);
   call.reply.integer(copies ? 1 : 0);
 }
 

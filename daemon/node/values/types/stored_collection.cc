@@ -14,26 +14,21 @@ StoredCollection::StoredCollection(Call& call, size_t word, ValueType type)
     size_ = storage::count_elements(bytes_) / (type == ValueType::kHash ? 2 : 1);
     return;
   }
-  map_.emplace(call.key(word).name, bytes_, call.keyspace.pages);
+  map_.emplace(call.key(word).key_of_pages(), bytes_, call.keyspace.pages);
   size_ = map_->size() / (type == ValueType::kSortedSet ? 2 : 1);
   report_fault();
 }
 
-void StoredCollection::expect_reply(Range range) {
-  if (!map_) return;
+void StoredCollection::expect_reply(Range range, bool are_whole) {
+  constexpr uint64_t kFrameBytesMin = 6;
+  if (!map_ || range.size() == 0) return;
+  // More than fit in any reply, and so few that nothing overflows.
+  const uint64_t count = std::min<uint64_t>(range.size(), kListingBytesMax);
   const uint64_t content =
-      range == all()
-          ? tree::content_bytes(type_, map_->size(), map_->key_bytes(), map_->value_bytes())
-          : 0;
-  expect_elements(call_, range.size(), content);
-}
-
-AtomicState StoredCollection::copy_of(Call& call, size_t word) {
-  const AtomicState& state = call.key(word).state;
-  if (state.type == ValueType::kString || storage::generation_of(*state.value) == 0) return state;
-  StoredCollection source(call, word, state.type);
-  const auto elements = source.entries({0, source.map_->size()});
-  return {tree::fresh_root(elements, call.keyspace.limits), state.expires_at_ms, state.type};
+      tree::content_bytes(type_, map_->size(), map_->key_bytes(), map_->value_bytes());
+  const uint64_t framing = type_ == ValueType::kSortedSet ? 32 : type_ == ValueType::kHash ? 16 : 8;
+  call_.expect_listing(count * kFrameBytesMin + (range == all() && are_whole ? content : 0),
+                       count * (content / size_ + 1 + framing));
 }
 
 uint64_t StoredCollection::stored_bytes(Call& call, size_t word) {

@@ -24,11 +24,10 @@ class StoredCollection {
   Range all() const { return {0, size_}; }
   // Whether to look up so many names reads less than to go through all.
   bool prefers_lookups(size_t count) const { return map_ && count < size_ / 16; }
-  // Fails now if the counts tell that a reply has no room for these elements, whole.
-  void expect_reply(Range range);
+  // Fails now if the counts tell that a reply has no room for these elements. Not `are_whole`: it
+  // has only their names, or their values.
+  void expect_reply(Range range, bool are_whole = true);
 
-  // What another key can hold; pages belong to one key.
-  static AtomicState copy_of(Call& call, size_t word);
   // Of the value and its pages.
   static uint64_t stored_bytes(Call& call, size_t word);
 

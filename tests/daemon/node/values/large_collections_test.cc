@@ -8,6 +8,7 @@
 #include <set>
 #include <sstream>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "daemon/node/values/steps.h"
@@ -36,12 +37,21 @@ struct Database {
       Keyspace keyspace{.keys = keys, .is_hurried = is_hurried, .pages = &store, .limits = limits};
       const pb::AtomicOutcome outcome = apply(command, keyspace);
       work = keyspace.work;
-      if (!keyspace.lacks_pages && !keyspace.is_cut_short)
+      if (!keyspace.lacks_pages && !keyspace.is_cut_short) {
+        copy_pages();
         return outcome.steps(0).error() + outcome.steps(0).value();
+      }
       REQUIRE(std::ranges::equal(keys, before, {}, &Key::state, &Key::state));
       if (keyspace.is_cut_short) return "cut short";
       REQUIRE(!store.wished.empty());
       store.fetch();
+    }
+  }
+  void copy_pages() {
+    for (Key& key : keys) {
+      const std::string_view from = std::exchange(key.copied_from, {}).value_or(key.name);
+      if (from != key.name && key.state.value && storage::generation_of(*key.state.value) != 0)
+        store.copy(std::string(from), std::string(key.name), *key.state.value);
     }
   }
   std::string run(const Words& words) { return run_step(sim::call_step(words)); }
@@ -146,7 +156,7 @@ std::string comparable(const std::string& command, const std::string& reply) {
 TEST_CASE("large collections: random commands answer as on flat ones") {
   for (uint64_t seed = 0; seed < 4; ++seed) {
     std::mt19937_64 random(seed);
-    Database flat({.flat_bytes = storage::kCollectionBytesMax});
+    Database flat({.flat_bytes = 4 << 20});
     Database paged(TreeLimits::tiny());
     for (int i = 0; i < 2500; ++i) {
       const Words words = random_command(random);
@@ -266,7 +276,7 @@ TEST_CASE("large collections: what takes long is cut short before a page is read
   database.forget_pages();
   database.is_hurried = true;
   CHECK(database.run({"LRANGE", "l1", "0", "-1"}) == "cut short");
-  CHECK(database.run({"RENAME", "l1", "l2"}) == "cut short");
+  CHECK(database.run({"COPY", "l1", "l2"}) == ":1\r\n");
   CHECK(database.run_step(
             sim::script_step("redis.call('SET', 'x1', 1) return redis.pcall('LRANGE', 'l1', 0, -1)",
                              {"l1", "x1"})) == "cut short");
@@ -289,7 +299,8 @@ TEST_CASE("large collections: what is beyond a limit is refused at once, and cha
       database.run({"RPUSH", "l1", std::string(kValueBytesMax, 'v')}).starts_with("TOOBIG an el"));
   CHECK(database.run({"SADD", "s1", large}).starts_with("TOOBIG a field or member"));
   database.forget_pages();
-  CHECK(database.run({"LRANGE", "l1", "0", "-1"}) == kTooMuch);
+  CHECK(database.run_step(sim::script_step("return redis.call('LRANGE', 'l1', 0, -1)", {"l1"}))
+            .starts_with(kTooMuch));
   CHECK(database.runs == 1);
   CHECK(database.value("l1") == root);
 
@@ -300,6 +311,21 @@ TEST_CASE("large collections: what is beyond a limit is refused at once, and cha
   all.resize(100, "s1");
   CHECK(database.run(all) == "TOOBIG the command would go through more than 256 MiB of elements");
   CHECK(database.runs == 1);
+}
+
+TEST_CASE("large collections: a long reply asks its client for room before a page is read") {
+  Database database({});
+  database.fill({"RPUSH", "l1"}, 30'000);
+  const size_t bytes = database.run({"LRANGE", "l1", "0", "-1"}).size();
+  database.forget_pages();
+  pb::AtomicCommand command;
+  *command.add_steps() = sim::call_step({"LRANGE", "l1", "0", "-1"});
+  command.set_returned_bytes_max(kSmallBytesMax);
+  Keyspace keyspace{.keys = database.keys, .pages = &database.store};
+  const uint64_t asked = apply(command, keyspace).refused_bytes();
+  CHECK(asked >= bytes);
+  CHECK(asked < 2 * bytes);
+  CHECK(database.store.wished.empty());
 }
 
 TEST_CASE("large collections: a walk gives what makes the collection anew, in batches") {
@@ -323,6 +349,11 @@ TEST_CASE("large collections: a walk gives what makes the collection anew, in ba
     };
     CHECK(storage::walk_collection(type, "x1", source.value("x1"), source.store, take).ok());
     CHECK(batches == 3);
+    CHECK_FALSE(storage::flat_of(type, "x1", source.value("x1"), source.store, 10'000));
+    const auto flat = storage::flat_of(type, "x1", source.value("x1"), source.store, 100'000);
+    REQUIRE(flat);
+    CHECK(storage::is_well_formed(type, *flat));
+    CHECK(storage::count_elements(*flat) == (type == ValueType::kHash ? 5000 : 2500));
     CHECK((target.run(read) == source.run(read)));
   }
 }
