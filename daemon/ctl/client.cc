@@ -17,8 +17,6 @@ namespace torc::ctl {
 namespace {
 
 constexpr int kConnectTimeoutS = 1;
-// Longer than the cluster's request timeout, so that the cluster's own error arrives first.
-constexpr int kAnswerTimeoutS = 15;
 // From the first bytes of an answer to its last. The largest ones have some ten megabytes.
 constexpr std::chrono::seconds kWholeAnswerMax(60);
 

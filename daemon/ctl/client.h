@@ -38,6 +38,9 @@ std::string format_command(const std::vector<std::string_view>& arguments);
 
 class Client {
  public:
+  // Longer than the cluster's request timeout, so that the cluster's own error arrives first.
+  static constexpr int kAnswerTimeoutS = 15;
+
   // Tries the endpoints in turn. A daemon that accepts the connection but does not answer a PING in
   // time (it may be paused) counts as absent. The error names every endpoint and what is wrong with
   // it.
@@ -65,7 +68,7 @@ class Client {
   std::expected<void, std::string> select(uint32_t database);
   uint32_t database() const { return credentials_.database.value_or(0); }
 
-  // For each answer from now on, instead of 15 seconds.
+  // For each answer from now on, instead of kAnswerTimeoutS.
   void wait_up_to(int seconds) const { redisSetTimeout(context_.get(), {seconds, 0}); }
 
   // Asks for something that does not change the cluster. An error of the cluster is returned

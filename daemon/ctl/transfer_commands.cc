@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "daemon/ctl/backup/backup_reader.h"
+#include "daemon/ctl/backup/stored_pieces.h"
 #include "daemon/ctl/cluster_status.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/counted.h"
@@ -87,13 +88,8 @@ Outcome salvage_keys(const std::string& dir, bool ignores_lead) {
   const uint64_t lead_ms = ignores_lead ? 0 : estimate_lead_ms(**store);
   Exported done;
   const KeySink sink = [&done](const KeyPiece& piece) { return done.add(piece); };
-  const auto gaps = visit_store(**store, dir, lead_ms, [&sink](const BackupKey& key) {
-    if (key.is_script) return sink(script_piece(key.values.front()));
-    std::optional<long long> at_ms;
-    if (key.expires_at_ms != 0) at_ms = static_cast<long long>(key.expires_at_ms);
-    return give_key({.key = std::string(key.key), .type = std::string(key.type_name())},
-                    key.elements(), at_ms, sink);
-  });
+  const auto gaps = visit_store(**store, dir, lead_ms,
+                                [&sink](const BackupKey& key) { return give_stored(key, sink); });
   done.dump.finish();
   constexpr const char* kCaveat =
       "a damaged store may lack writes: keys can be missing, old, or deleted since\n";
@@ -103,6 +99,10 @@ Outcome salvage_keys(const std::string& dir, bool ignores_lead) {
         stderr);
   std::string lost = (*store)->damage();
   if (!lost.empty()) lost += ", and the dump lacks them";
+  if (done.flawed > 0) {
+    lost += std::string(lost.empty() ? "" : "; ") + "the dump lacks " +
+            counted(done.flawed, "collection") + ", named above";
+  }
   if (*gaps == 0) return lost.empty() ? Outcome() : std::unexpected(lost);
   return std::unexpected((lost.empty() ? "" : lost + "; ") + "damage hides keys in " +
                          counted(*gaps, "place") +

@@ -36,9 +36,26 @@ uint64_t stored_ms(storage::Engine& store, std::string_view name) {
   return le64toh(ms);
 }
 
-StoredKeys::Outcome visit_record(std::string_view key, const storage::RecordView& record,
-                                 StoredKeys& keys, const BackupReader::Visitor& visitor) {
-  if (!storage::is_reserved(key) || key != storage::scripts_key()) return keys.add(key, record);
+RecordLookup lookup_in(storage::Engine& store) {
+  return [&store](const std::string& key) { return store.get(key).value_or("").value_or(""); };
+}
+
+RecordLookup lookup_in(const storage::LooseTables& tables) {
+  return [&tables](const std::string& key) {
+    std::string found;
+    const Status read = tables.scan(key, key + '\0', [&found](auto, std::string_view record) {
+      found = record;
+      return false;
+    });
+    return read.ok() ? found : std::string();
+  };
+}
+
+StoredKeys::Outcome visit_record(uint32_t partition, std::string_view key,
+                                 const storage::RecordView& record, StoredKeys& keys,
+                                 const BackupReader::Visitor& visitor) {
+  if (!storage::is_reserved(key) || key != storage::scripts_key())
+    return keys.add(key, record, partition);
   for (const std::string_view script : storage::scripts_in(record.value)) {
     const BackupKey found{.key = {}, .values = {std::string(script)}, .is_script = true};
     if (auto visited = visitor(found); !visited) return visited;
@@ -133,13 +150,16 @@ uint64_t BackupReader::lead_ms() const {
 std::expected<void, std::string> BackupReader::visit(uint64_t lead_ms,
                                                      const Visitor& visitor) const {
   std::expected<void, std::string> outcome;
-  StoredKeys keys(lead_ms, visitor);
+  std::vector<RecordLookup> lookups;
+  lookups.reserve(parts_.size());
+  for (const Part& part : parts_) lookups.push_back(lookup_in(*part.store));
+  StoredKeys keys(lead_ms, visitor, lookups);
   const uint32_t partitions = parts_.front().ring.saved.table.partitions();
   for (uint32_t partition = 0; partition < partitions; ++partition) {
     const std::vector<storage::Engine*> stores = owners_of(partition);
     const Status read = storage::visit_joined(
         stores, partition, kept_, [&](std::string_view key, const storage::RecordView& record) {
-          outcome = visit_record(key, record, keys, visitor);
+          outcome = visit_record(partition, key, record, keys, visitor);
           return outcome.has_value();
         });
     if (!read.ok()) {
@@ -199,21 +219,25 @@ std::expected<size_t, std::string> visit_store(storage::Engine& store, const std
   const Status first = store.scan({}, {}, [&](auto, auto) { return is_empty = false; });
   const bool are_loose = first.ok() && is_empty;  // after a failed repair the manifest lists none
   std::expected<void, std::string> outcome;
-  StoredKeys keys(lead_ms, visitor);
+  const auto loose = are_loose ? storage::LooseTables::open(dir) : storage::LooseTables();
+  if (!loose) return std::unexpected(loose.error().message());
+  const RecordLookup lookup = are_loose ? lookup_in(*loose) : lookup_in(store);
+  StoredKeys keys(lead_ms, visitor, {&lookup, 1});
   const auto visit = [&](auto stored_key, auto encoded) {
     const auto key = storage::decode_data_key(stored_key);
     const auto record = storage::RecordView::parse(encoded);
     if (!key || !record) {
       outcome = std::unexpected("a stored record is malformed");
     } else {
-      outcome = visit_record(key->key, *record, keys, visitor);
+      outcome = visit_record(key->partition, key->key, *record, keys, visitor);
     }
     return outcome.has_value();
   };
+  const storage::KeyRange all = storage::data_range();
   size_t gaps = 0;
   if (!are_loose) {
     gaps = storage::salvage_all(store, visit);
-  } else if (const Status read = storage::scan_loose_tables(dir, visit); !read.ok()) {
+  } else if (const Status read = loose->scan(all.begin, all.end, visit); !read.ok()) {
     return std::unexpected(read.message());
   }
   if (outcome) outcome = keys.finish();

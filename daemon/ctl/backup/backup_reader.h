@@ -7,10 +7,12 @@
 #include <expected>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "daemon/ctl/backup/stored_pages.h"
 #include "daemon/ctl/ring_check.h"
 #include "storage/collection.h"
 #include "storage/engine.h"
@@ -25,13 +27,12 @@ struct BackupKey {
   uint64_t expires_at_ms = 0;         // since the Unix epoch; 0: never
   storage::ValueType type = storage::ValueType::kString;
   bool is_script = false;  // no key: the value is its text
+  // Where the pages are, if the value is a root.
+  uint32_t partition = 0;
+  std::span<const RecordLookup> stores{};
 
-  // As the command TYPE names it; and the values, or what HSET or the like take to make it.
+  // As the command TYPE names it.
   std::string_view type_name() const { return is_causal ? "causal" : storage::name_of(type); }
-  std::vector<std::string> elements() const {
-    return type == storage::ValueType::kString ? values
-                                               : storage::arguments_for(type, values.front());
-  }
 };
 
 class BackupReader {

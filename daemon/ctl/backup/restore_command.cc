@@ -13,6 +13,8 @@
 
 #include "daemon/ctl/backup/backup_reader.h"
 #include "daemon/ctl/backup/resume_advice.h"
+#include "daemon/ctl/backup/staged_restore.h"
+#include "daemon/ctl/backup/stored_pages.h"
 #include "daemon/ctl/cluster_status.h"
 #include "daemon/ctl/command_reader.h"
 #include "daemon/ctl/commands.h"
@@ -26,6 +28,8 @@ namespace {
 
 constexpr size_t kWrittenAtOnce = 512;
 constexpr size_t kWrittenBytesAtOnce = 4 << 20;
+// A larger collection takes several commands.
+constexpr size_t kFlatBytesMax = 1 << 20;
 // After a connection broke: so long its last writes may still run.
 constexpr auto kWriteTimeMax = std::chrono::seconds(5);
 constexpr auto kProgressInterval = std::chrono::seconds(1);
@@ -57,6 +61,18 @@ std::vector<std::vector<std::string_view>> views_of(const std::vector<Command>& 
   return views;
 }
 
+// What one command takes to write the key; nullopt if it is too large for that.
+std::optional<std::vector<std::string>> values_of(const BackupKey& key) {
+  if (key.type == storage::ValueType::kString) return key.values;
+  const std::string& value = key.values.front();
+  if (!storage::is_root(value))
+    return value.size() <= kFlatBytesMax ? std::optional(key.values) : std::nullopt;
+  StoredPages pages(key.stores, key.partition);
+  auto flat = storage::flat_of(key.type, key.key, value, pages, kFlatBytesMax);
+  if (!flat) return std::nullopt;
+  return std::vector{*std::move(flat)};
+}
+
 // Of a TORC.SETV, whose other options come in pairs.
 bool is_oversize(const Command& command) {
   return command.size() % 2 == 0;
@@ -80,10 +96,12 @@ class Restorer {
       ++unmatched_;
       return {};
     }
-    for (const std::string& value : key.values) bytes_ += value.size();
+    auto values = values_of(key);
+    if (!values) return add_large(key);
+    for (const std::string& value : *values) bytes_ += value.size();
     bytes_ += key.key.size();
     group_.push_back(
-        {std::string(key.key), key.is_causal, key.values, key.expires_at_ms, key.type});
+        {std::string(key.key), key.is_causal, *std::move(values), key.expires_at_ms, key.type});
     const bool is_full = group_.size() >= kWrittenAtOnce || bytes_ >= kWrittenBytesAtOnce;
     return is_full ? flush() : Outcome();
   }
@@ -147,7 +165,7 @@ class Restorer {
     left(deleted_,
          "deleted: they were deleted in the last ten seconds, or while versions were ahead, "
          "as after wrong clocks or many restarts");
-    left(refused_.size(), "that the cluster has refused");
+    left(refused_.size(), "that the cluster has refused, or that are not whole in the backup");
     return words.size() == without_left ? words + "left none\n" : words;
   }
 
@@ -177,6 +195,20 @@ class Restorer {
       return expires_at_ms != 0 && expires_at_ms <= static_cast<uint64_t>(now_ms);
     }
   };
+
+  Outcome add_large(const BackupKey& key) {
+    using End = StagedRestore::End;
+    const std::string name(key.key);
+    const auto done = restore_staged(client_, key, overwrites_, [&] { return remove(name, true); });
+    if (!done) return std::unexpected(done.error());
+    restored_ += done->end == End::kRestored || done->end == End::kReplaced;
+    replaced_ += done->end == End::kReplaced;
+    kept_ += done->end == End::kKept;
+    expired_ += done->end == End::kExpired;
+    if (done->end == End::kRefused) refused_.emplace(name, done->why);
+    show_progress();
+    return {};
+  }
 
   Outcome load(const std::string& script) {
     const auto replies = ask_with_retries(client_, {{"SCRIPT", "LOAD", script}});

@@ -10,18 +10,19 @@
 
 namespace torc::ctl {
 
-StoredKeys::Outcome StoredKeys::add(std::string_view key, const storage::RecordView& record) {
+StoredKeys::Outcome StoredKeys::add(std::string_view key, const storage::RecordView& record,
+                                    uint32_t partition) {
   if (storage::is_reserved(key)) {
     if ((storage::is_decision_key(key) || storage::is_old_decision_key(key)) && is_key(record))
       decisions_.emplace(key, record.value);
     return {};
   }
   if (!record.lock.empty()) {
-    intents_.emplace(key, storage::encode(record));
+    intents_.emplace(key, Intent{storage::encode(record), partition});
     return {};
   }
   if (!record.is_live(0)) return {};
-  if (!record.has_siblings()) return visit(key, record.value, record.type, record.expires_at());
+  if (!record.has_siblings()) return visit(key, record, partition);
   auto causal = storage::CausalValue::parse(record.causal);
   if (!causal) return std::unexpected(causal.error().message());
   BackupKey found{.key = key, .is_causal = true};
@@ -30,25 +31,31 @@ StoredKeys::Outcome StoredKeys::add(std::string_view key, const storage::RecordV
 }
 
 StoredKeys::Outcome StoredKeys::finish() {
-  for (const auto& [key, encoded] : intents_) {
-    const storage::RecordView intent = *storage::RecordView::parse(encoded);
+  for (const auto& [key, kept] : intents_) {
+    const storage::RecordView intent = *storage::RecordView::parse(kept.encoded);
     const auto found = decisions_.find(storage::decision_key_of(intent));
     std::optional<std::string_view> decision;
     if (found != decisions_.end()) decision = found->second;
     std::string value;
-    if (Outcome added = add(key, storage::resolved(key, intent, decision, value)); !added)
+    if (Outcome added = add(key, storage::resolved(key, intent, decision, value), kept.partition);
+        !added)
       return added;
   }
   return {};
 }
 
-StoredKeys::Outcome StoredKeys::visit(std::string_view key, std::string_view value,
-                                      storage::ValueType type, uint64_t expires_at_ms) {
-  if (!storage::is_well_formed(type, value))
+StoredKeys::Outcome StoredKeys::visit(std::string_view key, const storage::RecordView& record,
+                                      uint32_t partition) {
+  if (!storage::is_root(record.value) && !storage::is_well_formed(record.type, record.value))
     return std::unexpected("a stored collection is malformed");
+  uint64_t expires_at_ms = record.expires_at();
   if (expires_at_ms != 0) expires_at_ms -= std::min(expires_at_ms - 1, lead_ms_);
-  return visitor_(
-      {.key = key, .values = {std::string(value)}, .expires_at_ms = expires_at_ms, .type = type});
+  return visitor_({.key = key,
+                   .values = {std::string(record.value)},
+                   .expires_at_ms = expires_at_ms,
+                   .type = record.type,
+                   .partition = partition,
+                   .stores = stores_});
 }
 
 }  // namespace torc::ctl

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <expected>
 #include <map>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -18,20 +19,26 @@ class StoredKeys {
  public:
   using Outcome = std::expected<void, std::string>;
 
-  // `lead_ms` is taken off each expiry.
-  StoredKeys(uint64_t lead_ms, const BackupReader::Visitor& visitor)
-      : lead_ms_(lead_ms), visitor_(visitor) {}
+  // `lead_ms` is taken off each expiry. `stores` have the pages of large collections.
+  StoredKeys(uint64_t lead_ms, const BackupReader::Visitor& visitor,
+             std::span<const RecordLookup> stores = {})
+      : lead_ms_(lead_ms), visitor_(visitor), stores_(stores) {}
 
-  Outcome add(std::string_view key, const storage::RecordView& record);
+  Outcome add(std::string_view key, const storage::RecordView& record, uint32_t partition = 0);
   Outcome finish();
 
  private:
-  Outcome visit(std::string_view key, std::string_view value, storage::ValueType type,
-                uint64_t expires_at_ms);
+  struct Intent {
+    std::string encoded;
+    uint32_t partition;
+  };
+
+  Outcome visit(std::string_view key, const storage::RecordView& record, uint32_t partition);
 
   const uint64_t lead_ms_;
   const BackupReader::Visitor& visitor_;
-  std::map<std::string, std::string> intents_;    // encoded, by key
+  const std::span<const RecordLookup> stores_;
+  std::map<std::string, Intent> intents_;         // by key
   std::map<std::string, std::string> decisions_;  // their values, by key
 };
 

@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "daemon/ctl/client.h"
 #include "daemon/ctl/command_reader.h"
 #include "daemon/input/text.h"
 
@@ -13,6 +14,9 @@ namespace {
 
 // So that a piece of empty words also ends, and has fewer commands than a transaction takes.
 constexpr size_t kWordOverheadBytes = 16;
+// Each name that is added to a large collection has a daemon read a page or two, and it limits
+// these.
+constexpr size_t kNamesOfPieceMax = 4096;
 
 size_t bytes_of_words(std::span<const std::string> words) {
   size_t bytes = 0;
@@ -21,6 +25,11 @@ size_t bytes_of_words(std::span<const std::string> words) {
 }
 
 }  // namespace
+
+int seconds_to_rename(size_t staged_bytes) {
+  constexpr size_t kBytesPerSecondMin = 256 << 10;
+  return Client::kAnswerTimeoutS + static_cast<int>(staged_bytes / kBytesPerSecondMin);
+}
 
 const CollectionType* collection_type_named(std::string_view name) {
   for (const CollectionType& type : kCollectionTypes) {
@@ -50,7 +59,9 @@ Outcome PieceCutter::add_elements(std::span<std::string> elements) {
   assert(type != nullptr && elements.size() % type->words_per_entry == 0);
   for (size_t at = 0; at < elements.size(); at += type->words_per_entry) {
     const std::span<std::string> entry = elements.subspan(at, type->words_per_entry);
-    if (Outcome made = make_room(bytes_of_words(entry)); !made) return made;
+    const bool looks_up = type->name != "list" && !(piece_.is_first && piece_.replaces);
+    const size_t bytes_min = looks_up ? kPieceBytesMax / kNamesOfPieceMax : 0;
+    if (Outcome made = make_room(std::max(bytes_of_words(entry), bytes_min)); !made) return made;
     if (piece_.commands.empty())
       piece_.commands.push_back({std::string(type->add_command), head_.key});
     std::ranges::move(entry, std::back_inserter(piece_.commands.back()));

@@ -24,6 +24,8 @@ using WordViews = std::vector<std::string_view>;
 constexpr size_t kPieceBytesMax = 1 << 20;
 // A key of several pieces is built under its name with this suffix, and renamed when it is whole.
 constexpr std::string_view kStagingSuffix = ".torc-partial";
+// How long to wait for that. A daemon copies the pages, and itself gives up when they stand still.
+int seconds_to_rename(size_t staged_bytes);
 
 struct CollectionType {
   std::string_view name;  // as TYPE answers

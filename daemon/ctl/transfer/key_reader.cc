@@ -15,7 +15,7 @@ constexpr int kReadsMax = 100;
 constexpr int kPagedReadsMax = 3;
 // The keys of a group are in memory together. A larger collection is read in pages.
 constexpr size_t kGroupBytesMax = 8 << 20;
-// Where the server does not tell a size. A daemon answers with up to 16 MiB.
+// Where the server has not told a size.
 constexpr size_t kAssumedKeyBytes = kGroupBytesMax / 16;
 constexpr const char* kNotUnderstood = "an answer is not understood";
 
@@ -285,19 +285,17 @@ std::expected<PagesEnd, std::string> KeyReader::read_pages(KeyContent& content,
 }
 
 Outcome KeyReader::read_types(const std::vector<KeyContent*>& keys) {
-  // A daemon refuses an answer that is too large. A Redis would give it.
-  const bool asks_size = server_ == Server::kRedis;
   Commands commands;
   for (const KeyContent* const content : keys) {
     commands.push_back({"TYPE", content->key});
-    if (asks_size) commands.push_back({"MEMORY", "USAGE", content->key, "SAMPLES", "1000"});
+    commands.push_back({"MEMORY", "USAGE", content->key, "SAMPLES", "1000"});
   }
   const auto replies = ask_with_retries(client_, commands);
   if (!replies) return std::unexpected(replies.error());
   auto next = replies->begin();
   for (KeyContent* const content : keys) {
     const redisReply& type = **next++;
-    if (asks_size) content->bytes = static_cast<size_t>((*next++)->integer);
+    content->bytes = static_cast<size_t>((*next++)->integer);
     take_type(type, strings_only_, *content);
   }
   return {};

@@ -72,6 +72,7 @@ Outcome KeyWriter::add(KeyPiece piece) {
   waiting_keys_[piece.key] = is_staged;
   waiting_.push_back({std::move(piece), is_staged, std::move(error)});
   bytes_ += bytes;
+  if (is_staged) staged_bytes_ += bytes;
   const bool is_full = waiting_.size() >= kKeysWrittenAtOnce || bytes_ >= kPieceBytesMax;
   return is_urgent || is_full ? flush() : Outcome();
 }
@@ -123,10 +124,12 @@ Outcome KeyWriter::store(std::vector<Write>& group) {
   if (mode_ == Mode::kDryRun) return run(group, &KeyWriter::probe);
   if (Outcome asked = ask_first(group); !asked) return asked;
   if (Outcome led = add_lead(group); !led) return led;
-  for (const Step step : {&KeyWriter::fill, &KeyWriter::conclude, &KeyWriter::remove_staged}) {
-    if (Outcome done = run(group, step); !done) return done;
-  }
-  return {};
+  if (Outcome filled = run(group, &KeyWriter::fill); !filled) return filled;
+  client_.wait_up_to(seconds_to_rename(staged_bytes_));
+  Outcome concluded = run(group, &KeyWriter::conclude);
+  client_.wait_up_to(Client::kAnswerTimeoutS);
+  if (group.back().piece.is_last) staged_bytes_ = 0;
+  return concluded ? run(group, &KeyWriter::remove_staged) : concluded;
 }
 
 Outcome KeyWriter::ask_first(std::vector<Write>& group) {

@@ -57,6 +57,7 @@ class KeyWriter {
   std::vector<Write> waiting_;                // of one database
   std::map<std::string, bool> waiting_keys_;  // and whether each is staged
   size_t bytes_ = 0;                          // of those that wait
+  size_t staged_bytes_ = 0;                   // of the keys that the next group renames
   std::string earlier_error_;                 // of the key whose last piece is still to come
   std::deque<std::string> words_;
   std::optional<bool> is_redis_;

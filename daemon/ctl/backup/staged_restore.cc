@@ -1,0 +1,128 @@
+#include "daemon/ctl/backup/staged_restore.h"
+
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "daemon/ctl/backup/stored_pieces.h"
+#include "daemon/ctl/cluster_status.h"
+
+namespace torc::ctl {
+namespace {
+
+// One try. Nothing is sent twice within it, since a second RPUSH would add its elements again.
+class Stager {
+ public:
+  using End = StagedRestore::End;
+  using Ended = std::expected<StagedRestore, std::string>;
+
+  Stager(Client& client, const BackupKey& key, bool overwrites)
+      : client_(client),
+        key_(key),
+        overwrites_(overwrites),
+        staging_key_(std::string(key.key) + std::string(kStagingSuffix)) {}
+
+  Ended run(const std::function<Outcome()>& remove_causal) {
+    if (const auto cleared = send({WordViews{"DEL", staging_key_}}); !cleared)
+      return std::unexpected(cleared.error());
+    const auto now_ms = fetch_time_ms(client_);
+    if (!now_ms) return std::unexpected(now_ms.error());
+    if (key_.expires_at_ms != 0 && key_.expires_at_ms <= static_cast<uint64_t>(*now_ms))
+      return StagedRestore{End::kExpired};
+    const auto asked = send({WordViews{"TYPE", key_.key}});
+    if (!asked) return std::unexpected(asked.error());
+    const std::string_view type = text_of(*asked->front());
+    if (!overwrites_ && type != "none") return StagedRestore{End::kKept};
+    if (const Outcome filled = fill(); !filled) return std::unexpected(filled.error());
+    if (!flaw_.empty()) return StagedRestore{End::kRefused, flaw_};
+    if (const Outcome removed = type == "causal" ? remove_causal() : Outcome(); !removed)
+      return std::unexpected(removed.error());
+    return rename(type != "none");
+  }
+
+  // Of what is left after run(). If that fails too, the next restore of the key does it.
+  void clean_up() { static_cast<void>(client_.run({"DEL", staging_key_})); }
+  bool may_pass() const { return may_pass_; }
+
+ private:
+  Outcome fill() {
+    return give_stored(key_, [this](const KeyPiece& piece) -> Outcome {
+      flaw_ = piece.flaw;
+      if (piece.is_abandoned) return {};
+      staged_bytes_ += piece.bytes();
+      const auto sent = send(piece.commands_on(staging_key_));
+      return sent ? Outcome() : std::unexpected(sent.error());
+    });
+  }
+
+  Ended rename(bool was_there) {
+    std::vector<WordViews> commands = {WordViews{"MULTI"}};
+    std::string at;
+    if (key_.expires_at_ms != 0) {
+      const auto at_ms = ExpiryLead(client_).added_to(static_cast<long long>(key_.expires_at_ms));
+      if (!at_ms) return std::unexpected(at_ms.error());
+      at = std::to_string(*at_ms);
+      commands.push_back({"PEXPIREAT", staging_key_, at});
+    }
+    commands.push_back({overwrites_ ? "RENAME" : "RENAMENX", staging_key_, key_.key});
+    commands.push_back({"EXEC"});
+    client_.wait_up_to(seconds_to_rename(staged_bytes_));
+    const auto replies = send(commands);
+    client_.wait_up_to(Client::kAnswerTimeoutS);
+    if (!replies) {
+      // A client has made it a causal key.
+      if (replies.error().starts_with("WRONGTYPE")) return StagedRestore{End::kKept};
+      return std::unexpected(replies.error());
+    }
+    const auto results = parts_of(*replies->back());
+    if (results.empty()) return std::unexpected("the answer to EXEC is not understood");
+    const redisReply& renamed = *results.back();
+    if (renamed.type == REDIS_REPLY_ERROR) {
+      if (!at.empty() && results.front()->integer == 1) return StagedRestore{End::kExpired};
+      return StagedRestore{End::kRefused, std::string(text_of(renamed))};
+    }
+    if (!overwrites_ && renamed.integer == 0) return StagedRestore{End::kKept};
+    return StagedRestore{was_there ? End::kReplaced : End::kRestored};
+  }
+
+  // Fails with the first error.
+  std::expected<std::vector<Reply>, std::string> send(const std::vector<WordViews>& commands) {
+    auto replies = client_.run_all(commands);
+    if (!replies) {
+      may_pass_ = client_.reconnect();
+      return replies;
+    }
+    for (const Reply& reply : *replies) {
+      if (reply->type != REDIS_REPLY_ERROR) continue;
+      may_pass_ = is_transient(*reply);
+      return std::unexpected(std::string(text_of(*reply)));
+    }
+    return replies;
+  }
+
+  Client& client_;
+  const BackupKey& key_;
+  const bool overwrites_;
+  const std::string staging_key_;
+  size_t staged_bytes_ = 0;
+  std::string flaw_;
+  bool may_pass_ = false;  // its error
+};
+
+}  // namespace
+
+std::expected<StagedRestore, std::string> restore_staged(
+    Client& client, const BackupKey& key, bool overwrites,
+    const std::function<Outcome()>& remove_causal) {
+  for (int tries = 1;; ++tries) {
+    Stager stager(client, key, overwrites);
+    auto ended = stager.run(remove_causal);
+    stager.clean_up();
+    if (!ended && ended.error().starts_with("TOOBIG"))
+      return StagedRestore{StagedRestore::End::kRefused, ended.error()};
+    if (ended || !stager.may_pass() || tries == kTriesMax) return ended;
+    std::this_thread::sleep_for(kRetryDelay);
+  }
+}
+
+}  // namespace torc::ctl
