@@ -101,6 +101,7 @@ class Checker {
       config.logs_json = word == "json";
     }
     if (const Setting* s = find("crash-at")) config.crash_at = s->text;
+    config.has_tiny_pages = is_on("tiny-pages");
     if (config.name.empty()) {
       config.name = machine_.host_name + "-" + std::to_string(config.peer.port);
     }

@@ -73,7 +73,8 @@ struct Config {
   std::string tls_cert;  // both or neither of these two
   std::string tls_key;
   std::string tls_ca;
-  std::string crash_at;  // of a test: a shell::CrashPoint; empty = none
+  std::string crash_at;         // of a test: a shell::CrashPoint; empty = none
+  bool has_tiny_pages = false;  // of a test
 };
 
 // What read_config() needs to know about the machine.

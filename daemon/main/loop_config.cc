@@ -45,6 +45,7 @@ shell::EventLoopConfig loop_config(const Config& config) {
   loop.node.partitions = config.partitions;
   loop.node.policy = config.policy;
   loop.node.cleanup_grace = std::chrono::seconds(config.cleanup_grace_s);
+  if (config.has_tiny_pages) loop.node.tree = storage::TreeLimits::tiny();
   loop.client = config.client;
   loop.peer = config.peer;
   loop.http = config.http;

@@ -101,7 +101,8 @@ constexpr std::array kOptions = {
     Option{"log-format", Kind::kText, "CHOICE", "text, or json for one object on each line [text]"},
     Option{"insecure", Kind::kSwitch, "",
            "allow listeners beyond loopback: the network is trusted"},
-    Option{"crash-at", Kind::kText, "", ""},  // daemon/shell/crash_point.h
+    Option{"crash-at", Kind::kText, "", ""},      // daemon/shell/crash_point.h
+    Option{"tiny-pages", Kind::kSwitch, "", ""},  // storage::TreeLimits::tiny()
 };
 
 const Option* find_option(std::string_view word) {

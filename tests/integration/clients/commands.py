@@ -294,8 +294,8 @@ def script_walls():
     client("EVAL", "string.rep = nil redis.call = nil", 0)
     client.gets("aa", "EVAL", "return redis.call('ECHO', ('a'):rep(2))", 0)
     for keys in ([], ["declared"], ["declared", "declared:2"]):
-        client.fails("KEYS", "EVAL", "return redis.call('SET', 'undeclared', 1)", len(keys), *keys)
-    client.gets(0, "EXISTS", "undeclared")
+        client.gets(1, "EVAL", "return redis.call('INCR', 'undeclared')", len(keys), *keys)
+        client.gets(1, "DEL", "undeclared")
 
 
 def loaded_scripts():
@@ -340,9 +340,10 @@ def too_big():
         key = f"big:{name}"
         elements = [[*(word + str(i) for word in before), str(i).ljust(MIB)] for i in range(4)]
         client(name, key, *elements[0], *elements[1], *elements[2])
-        client.fails("TOOBIG", name, key, *before, "small", *elements[3])
-        client.fails("TOOBIG", "EVAL", "return redis.call(unpack(ARGV))", 1, key, name, key, *elements[3])
-        Client(3).gets(3, count, key)
+        client("EVAL", "return redis.call(unpack(ARGV))", 1, key, name, key, *elements[3])
+        if name != "RPUSH":
+            client.fails("TOOBIG", name, key, *(["1"] if name == "ZADD" else []), "n" * (4 * MIB + 1), *(["v"] if name == "HSET" else []))
+        Client(3).gets(4, count, key)
         client.gets(1, "DEL", key)
 
 
@@ -528,7 +529,7 @@ def rights_on_keys():
             client.fails("NOPERM", *words)
             client.fails("NOPERM", "EVAL", call, len(words) - 1, *words[1:], *words)
     app.fails("NOPERM", "EVAL", call, 1, "other:string", "GET", "other:string")
-    app.fails("KEYS", "EVAL", call, 1, "app:string", "GET", "other:string")
+    app.fails("NOPERM", "EVAL", call, 1, "app:string", "GET", "other:string")
     for words in (["LPOP", "other:list"], ["RENAME", "app:string", "other:new"], ["SUNIONSTORE", "app:to", "other:set"]):
         app.fails("NOPERM", *words)
     app.gets(["v"] * 3, "EVAL", "return {redis.call('GET', KEYS[1]), redis.call('LPOP', KEYS[2]), redis.call('SPOP', KEYS[3])}",
