@@ -3,7 +3,7 @@
 from collections import Counter
 from collections.abc import Iterable, Iterator
 
-from . import limiter, medley_stories, script_lock, several_keys, transfers, workloads
+from . import large_collections, limiter, medley_stories, script_lock, several_keys, transfers, workloads
 from .history import OK, REFUSED, UNKNOWN
 from .transfers import ONCE, ORDER, OVERDRAWN, SUM
 from .workload import SECOND, Call, Violation
@@ -118,6 +118,13 @@ def _row_stories() -> Iterator[Story]:
         yield f"an MSET {what}", several_keys.check(history, []), [several_keys.TORN] * is_wrong
 
 
+def _element_stories() -> Iterator[Story]:
+    for what, found, is_wrong in [("is whole", b"abc", False), ("lacks its end", b"ab", True), ("has more", b"abcc", True),
+                                  ("is out of order", b"acb", True)]:
+        read = _call(1, [bytes([each]) for each in found])
+        yield f"a long list {what}", large_collections.check("list", ["a", "b", "c"], read), [large_collections.ELEMENTS] * is_wrong
+
+
 def _service_stories() -> Iterator[Story]:
     workload = transfers.Transfers()
     everything = Counter(workload.MUST_SUCCEED)
@@ -130,4 +137,4 @@ def _service_stories() -> Iterator[Story]:
 
 def stories() -> list[Story]:
     return [*_lock_stories(), *_limiter_stories(), *_transfer_stories(), *medley_stories.stories(), *_chain_stories(),
-            *_row_stories(), *_service_stories()]
+            *_row_stories(), *_element_stories(), *_service_stories()]

@@ -11,13 +11,14 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import NamedTuple
 
-from . import helper, limiter, medley, script_lock, several_keys, transfers
+from . import helper, large_collections, limiter, medley, script_lock, several_keys, transfers
 from .history import OK
 from .workload import Call, Session, Targets, Violation, Workload
 
 FORGOTTEN = "forgotten"
 IDLE = "idle"
 PROMISES = script_lock.PROMISES | limiter.PROMISES | transfers.PROMISES | medley.PROMISES | several_keys.PROMISES | {
+    **large_collections.PROMISES,
     FORGOTTEN: "a script that was loaded once is known at every daemon",
     IDLE: "the lock, the limiter, the transfers, the medley and the pipelines get work done",
 }
@@ -60,7 +61,7 @@ class Workloads:
     def _serve(self, pipe: Connection, seed: int, began: int, folder: Path) -> None:
         self._pipe.close()
         workloads: list[Workload] = [script_lock.ScriptLock(), limiter.Limiter(), transfers.Transfers(), medley.Medley(),
-                                     several_keys.SeveralKeys()]
+                                     several_keys.SeveralKeys(), large_collections.LargeCollections()]
         sessions = {each: [Session(began, random.Random(f"{seed} {each.NAME} {client}")) for client in range(each.CLIENTS)]
                     for each in workloads}
         clients = [(workload, session) for workload, mine in sessions.items() for session in mine]
