@@ -26,7 +26,8 @@ class Transaction final : public Requester {
     size_t answered = 0;
     std::optional<ErrorReply> error{};  // none: it has met other writes, or had enough work
     bool may_pass = false;              // the error
-    bool is_shared = false;             // it may not be each client's
+    Instant deadline{};      // later than its clients', if it has gone through many pages
+    bool is_shared = false;  // it may not be each client's
   };
 
   // A large one has so much more time.
@@ -80,6 +81,8 @@ class Transaction final : public Requester {
   void forget(size_t place);
   void renew_later();
   void run();
+  void await_execution();
+  void on_executed(Execution::End how, const ErrorReply& error);
   void on_run(Run::Need need);
   void commit();
   std::string written_keys() const;
