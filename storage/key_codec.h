@@ -20,8 +20,8 @@ constexpr uint32_t kPartitionsMax = 1u << 24;
 uint32_t position_of(std::string_view key);
 constexpr uint64_t kPositionsEnd = uint64_t{1} << 32;
 
-// Keys that begin so hold what the cluster itself replicates, such as scripts. Clients can neither
-// use nor see them, and they are not counted.
+// No client can name a key that begins so. Such keys hold what the cluster itself replicates, such
+// as scripts, and the databases above 0 (databases.h).
 constexpr std::string_view kReservedPrefix{"\xff\0torc\0reserved\0", 16};
 inline bool is_reserved(std::string_view key) {
   return key.starts_with(kReservedPrefix);

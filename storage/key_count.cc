@@ -24,23 +24,18 @@ bool KeyCount::Known::is_done() const {
   return next == kPositionsEnd || is_damaged;
 }
 
-void KeyCount::Known::add(std::string_view encoded, uint64_t now_ms) {
-  if (is_bare_value(encoded)) {
-    ++tally.keys;
-    return;
-  }
+void KeyCount::Known::add(Database database, std::string_view encoded, uint64_t now_ms) {
+  if (is_bare_value(encoded)) return tally.add(database, {.keys = 1});
   const auto record = RecordView::parse(encoded);
   if (!record || !record->is_live(now_ms)) return;
-  ++tally.keys;
-  if (const uint64_t expiry = record->expires_at(); expiry != 0) {
-    ++tally.expiring;
-    until_ms = std::min(until_ms, expiry);
-  }
+  const uint64_t expiry = record->expires_at();
+  tally.add(database, {.keys = 1, .expiring = expiry != 0});
+  if (expiry != 0) until_ms = std::min(until_ms, expiry);
 }
 
 void KeyCount::note_write(std::string_view engine_key) {
   const auto key = decode_data_key(engine_key);
-  if (!key || is_reserved(key->key)) return;
+  if (!key || is_internal(key->key)) return;
   note_change(key->partition);
   count_up(writes_);
 }
@@ -107,7 +102,7 @@ void KeyCount::read_run(Engine& engine, uint32_t first, uint32_t last, uint64_t 
     known_[at].next = key->position;
     if (is_cut) return false;
     work += std::max<uint64_t>(kWorkOfRecord, engine_key.size() + encoded.size());
-    if (!is_reserved(key->key)) known_[at].add(encoded, now_ms);
+    if (!is_internal(key->key)) known_[at].add(database_of(key->key), encoded, now_ms);
     return true;
   };
   const KeyRange from = partition_range(first, static_cast<uint32_t>(known_[first].next));

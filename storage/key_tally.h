@@ -5,16 +5,43 @@
 #include <cmath>
 #include <compare>
 #include <cstdint>
+#include <map>
+
+#include "storage/databases.h"
 
 namespace torc::storage {
 
 struct KeyTally {
-  uint64_t keys = 0;
-  uint64_t expiring = 0;  // those of them that have a lifetime
+  struct Share {
+    uint64_t keys = 0;
+    uint64_t expiring = 0;
+    auto operator<=>(const Share&) const = default;
+  };
+
+  uint64_t keys = 0;                   // of all databases
+  uint64_t expiring = 0;               // those of them that have a lifetime
+  std::map<Database, Share> others{};  // of both, what is in the databases above 0
+
+  void add(Database database, Share share) {
+    keys += share.keys;
+    expiring += share.expiring;
+    if (database == 0) return;
+    others[database].keys += share.keys;
+    others[database].expiring += share.expiring;
+  }
+  Share of(Database database) const {
+    if (database != 0) return others.contains(database) ? others.at(database) : Share();
+    Share rest{keys, expiring};
+    for (const auto& [number, share] : others) {
+      rest.keys -= std::min(rest.keys, share.keys);
+      rest.expiring -= std::min(rest.expiring, share.expiring);
+    }
+    return rest;
+  }
 
   KeyTally& operator+=(const KeyTally& other) {
-    keys += other.keys;
-    expiring += other.expiring;
+    add(0, other.of(0));
+    for (const auto& [database, share] : other.others) add(database, share);
     return *this;
   }
   // The estimate for a `whole` of which this is the tally of a `part`. REQUIRES: the part is not 0,
@@ -27,7 +54,10 @@ struct KeyTally {
       return static_cast<uint64_t>(
           std::round(std::min(static_cast<double>(count) * factor, kCountMax)));
     };
-    return {.keys = scale(keys), .expiring = scale(expiring)};
+    KeyTally estimate{.keys = scale(of(0).keys), .expiring = scale(of(0).expiring)};
+    for (const auto& [database, share] : others)
+      estimate.add(database, {scale(share.keys), scale(share.expiring)});
+    return estimate;
   }
   auto operator<=>(const KeyTally&) const = default;
 };

@@ -14,7 +14,7 @@
 
 namespace torc::storage {
 
-// Such a key is longer than its collection's by at most so much.
+// Such a key is longer than its collection's plain name by at most so much.
 constexpr size_t kPlacedKeyBytes = 64;
 
 std::string decision_key(uint32_t partition, const Version& ballot);

@@ -31,8 +31,10 @@ std::map<std::string, uint64_t> hot_keys_at(Client& client) {
   const auto reply = client.run({"TORC.HOTKEYS"});
   if (!reply || (*reply)->type != REDIS_REPLY_ARRAY) return keys;
   for (const redisReply* const pair : std::span((*reply)->element, (*reply)->elements)) {
-    if (pair->elements == 2 && pair->element[0]->type == REDIS_REPLY_STRING)
-      keys.emplace(text_of(*pair->element[0]), pair->element[1]->integer);
+    if (pair->elements < 2 || pair->element[0]->type != REDIS_REPLY_STRING) continue;
+    std::string key(text_of(*pair->element[0]));
+    if (pair->elements > 2) key += " (db " + std::to_string(pair->element[2]->integer) + ")";
+    keys.emplace(std::move(key), pair->element[1]->integer);
   }
   return keys;
 }

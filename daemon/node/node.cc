@@ -359,8 +359,8 @@ void Node::Impl::run_for_client(RequestId id, Request& request) {
     backups_.on_request(id, std::move(*backup));
   } else if (std::holds_alternative<TimeRequest>(request)) {
     time_desk_.on_request(id);
-  } else if (std::holds_alternative<SizeRequest>(request)) {
-    status_.on_size(id);
+  } else if (const auto* size = std::get_if<SizeRequest>(&request)) {
+    status_.on_size(id, size->database);
   } else {
     status_.on_status(id);
   }
@@ -418,8 +418,8 @@ void Node::Impl::follow_up() {
   do {
     scanner_.follow_up();
     repairer_.follow_up();
-  } while (take_own_messages() || runtime_.permits.grant() ||
-           coordinator_.serve_requesters() || transactions_.take_over() || run_inner_requests());
+  } while (take_own_messages() || runtime_.permits.grant() || coordinator_.serve_requesters() ||
+           transactions_.take_over() || run_inner_requests());
   broker_.follow_up();
   time_desk_.follow_up();
   const NodeMetrics& counted = runtime_.metrics;

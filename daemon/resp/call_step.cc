@@ -16,7 +16,8 @@ uint64_t next_seed(Connection& connection) {
 node::Caller caller_of(Connection& connection) {
   return {.protocol = connection.protocol,
           .may_read = connection.user == nullptr || connection.user->may_read,
-          .random = next_seed(connection)};
+          .random = next_seed(connection),
+          .database = connection.database};
 }
 
 pb::AtomicStep& add_call_step(pb::AtomicCommand& command, const node::Caller& caller,
@@ -29,6 +30,7 @@ pb::AtomicStep& add_call_step(pb::AtomicCommand& command, const node::Caller& ca
   step.set_is_resp3(caller.protocol == Protocol::kResp3);
   step.set_denies_read(!caller.may_read);
   step.set_seed(caller.random);
+  step.set_database(caller.database);
   return step;
 }
 

@@ -50,7 +50,7 @@ std::string client_line(const Connection& connection) {
        {"age", to_string(usage.socket.age_seconds)},
        {"idle", to_string(usage.socket.idle_seconds)},
        {"flags", flags.empty() ? "N" : flags},
-       {"db", "0"},
+       {"db", to_string(connection.database)},
        {"sub", to_string(subscriptions.channels)},
        {"psub", to_string(subscriptions.patterns)},
        {"ssub", to_string(subscriptions.shard_channels)},

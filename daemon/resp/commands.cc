@@ -23,7 +23,7 @@ constexpr auto kOwnCommands = std::to_array<Command>({
     {{"CLUSTER", -2, "stale", {}, "", "At the port of --redis-cluster: describes a Redis Cluster of one node"}, handlers::cluster},
     {{"COMMAND", -1, "loading stale", {}, "connection", "Describes the commands"}, handlers::command},
     {{"CONFIG", -2, "admin noscript loading stale", {}, "", "Shows settings, or sets those of SLOWLOG"}, handlers::config},
-    {{"DBSIZE", 1, "readonly fast", {}, "keyspace", "Counts the keys of the whole cluster"}, handlers::dbsize},
+    {{"DBSIZE", 1, "readonly fast", {}, "keyspace", "Counts the keys of the database, in the whole cluster"}, handlers::dbsize},
     {{"DISCARD", 1, "noscript loading stale fast", {}, "transaction", "Forgets what was queued since MULTI"}, handlers::discard},
     {{"EVAL", -3, "noscript stale", {.count_at = 2}, "scripting", "Runs a Lua script on its keys, in one step"}, handlers::eval},
     {{"EVALSHA", -3, "noscript stale", {.count_at = 2}, "scripting", "Runs a script by its digest"}, handlers::eval},
@@ -31,7 +31,7 @@ constexpr auto kOwnCommands = std::to_array<Command>({
     {{"EVAL_RO", -3, "readonly noscript stale", {.count_at = 2}, "scripting", "Runs a script that only reads"}, handlers::eval},
     {{"EXEC", 1, "noscript loading stale", {}, "transaction", "Runs what was queued since MULTI, in one step"}, handlers::exec},
     {{"FLUSHALL", -1, "write", {}, "keyspace", "Deletes all keys, one after the other"}, handlers::flush},
-    {{"FLUSHDB", -1, "write", {}, "keyspace", "Deletes all keys, one after the other"}, handlers::flush},
+    {{"FLUSHDB", -1, "write", {}, "keyspace", "Deletes the keys of the database, one after the other"}, handlers::flush},
     {{"HELLO", -1, "noscript loading stale fast no_auth", {}, "connection", "Chooses the protocol version"}, handlers::hello},
     {{"INFO", -1, "readonly loading stale", {}, "", "Describes this daemon"}, handlers::info},
     {{"KEYS", 2, "readonly", {}, "keyspace", "All keys that match a pattern, in a small cluster"}, handlers::keys},
@@ -45,7 +45,7 @@ constexpr auto kOwnCommands = std::to_array<Command>({
     {{"RESET", 1, "noscript loading stale fast no_auth", {}, "connection", "Forgets what was set on this connection"}, handlers::reset},
     {{"SCAN", -2, "readonly", {}, "keyspace", "Keys of the whole cluster, some at a time"}, handlers::scan},
     {{"SCRIPT", -2, "noscript", {}, "scripting", "Loads, finds or removes the scripts of the cluster"}, handlers::script},
-    {{"SELECT", 2, "loading stale fast", {}, "connection", "Accepts database 0"}, handlers::select},
+    {{"SELECT", 2, "loading stale fast", {}, "connection", "Chooses one of the 16 databases"}, handlers::select},
     {{"SLOWLOG", -2, "admin loading stale", {}, "", "The slow commands of this daemon"}, handlers::slowlog},
     {{"SSUBSCRIBE", -2, "pubsub noscript loading stale", {}, "pubsub", "Receives what SPUBLISH sends"}, handlers::subscribe},
     {{"SUBSCRIBE", -2, "pubsub noscript loading stale", {}, "pubsub", "Receives the messages of channels"}, handlers::subscribe},
@@ -221,7 +221,7 @@ void interpret(const Arguments& arguments, Connection& connection, Action& actio
     transaction.refuse(Transaction::kPreviousErrorsWords);
   } else if (!transaction.is_open && command != nullptr && command->handler == handlers::watch &&
              arguments.size() > 1 && is_error(action)) {
-    transaction.on_watch_refused(arguments[1], arguments.size() - 1);
+    transaction.on_watch_refused(connection.stored_key(arguments[1]), arguments.size() - 1);
   }
 }
 

@@ -1,4 +1,4 @@
-// Connection: the settings of one client connection: protocol, name, levels, user. They
+// Connection: the settings of one client connection: protocol, name, database, levels, user. They
 // change only when a command arrives; replies to earlier commands keep the protocol they were
 // requested in. Owned by a Session.
 #pragma once
@@ -45,7 +45,11 @@ struct Connection {
   node::SubscriptionCounts subscriptions{};
   std::string_view client_verb{};  // of its last CLIENT command; a literal
   uint64_t random = 0;             // the state of node::next_random(); 0: not yet seeded
+  node::Database database = 0;
 
+  std::string stored_key(std::string_view name) const {
+    return storage::stored_key(database, name);
+  }
   // In RESP2 a reply could not be told from a message, so few commands are taken.
   bool is_listening() const { return subscriptions.all() > 0 && protocol == Protocol::kResp2; }
   // It has to log in before anything else.

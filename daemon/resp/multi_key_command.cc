@@ -81,7 +81,7 @@ void MultiKeyCommand::begin_watch(const Arguments& arguments, std::vector<size_t
 
 MultiKeyCommand::Part MultiKeyCommand::next(const Arguments& arguments, Connection& connection) {
   assert(has_next());
-  if (next_single_ < singles_.size()) return next_single(arguments);
+  if (next_single_ < singles_.size()) return next_single(arguments, connection);
   const size_t end = step_size_ > 1 ? end_of_step(arguments)
                                     : std::min(words_, next_word_ + kSinglesAtOnce * stride());
   // One key needs no transaction, however often it is named.
@@ -89,7 +89,7 @@ MultiKeyCommand::Part MultiKeyCommand::next(const Arguments& arguments, Connecti
     if (arguments[i] != arguments[next_word_]) return next_step(arguments, end, connection);
   }
   name_singles(arguments, end);
-  return next_single(arguments);
+  return next_single(arguments, connection);
 }
 
 size_t MultiKeyCommand::end_of_step(const Arguments& arguments) const {
@@ -118,7 +118,7 @@ MultiKeyCommand::Part MultiKeyCommand::next_step(const Arguments& arguments, siz
   node::TransactionRequest request{.keys = {}, .command = {}, .level = level_};
   request.keys.reserve(keys.size());
   for (const std::string_view key : keys)
-    request.keys.push_back({std::string(key), verb_ == Verb::kGet});
+    request.keys.push_back({connection.stored_key(key), verb_ == Verb::kGet});
 
   size_t bytes = arguments[0].size() + 2;
   for (size_t i = first; i < end; ++i) bytes += arguments[i].size() + 2;
@@ -136,15 +136,17 @@ void MultiKeyCommand::name_singles(const Arguments& arguments, size_t end) {
   if (!reads()) drop_repeated(arguments, singles_);
 }
 
-MultiKeyCommand::Part MultiKeyCommand::next_single(const Arguments& arguments) {
+MultiKeyCommand::Part MultiKeyCommand::next_single(const Arguments& arguments,
+                                                   const Connection& connection) {
   const size_t i = singles_[next_single_++];
   const std::string_view key = arguments[i];
   if (verb_ != Verb::kSet && verb_ != Verb::kDelete) {
     const auto wanted = verb_ == Verb::kGet ? node::ValueKind::kPlain : node::ValueKind::kAny;
-    return {node::GetRequest{std::string(key), level_, wanted}, part_rendering(), key.size()};
+    return {node::GetRequest{connection.stored_key(key), level_, wanted}, part_rendering(),
+            key.size()};
   }
   node::PutRequest put;
-  put.key = key;
+  put.key = connection.stored_key(key);
   put.level = level_;
   put.tombstone = verb_ == Verb::kDelete;
   if (!put.tombstone) put.value = arguments[i + 1];

@@ -56,7 +56,7 @@ class MultiKeyCommand {
   size_t end_of_step(const Arguments& arguments) const;
   Part next_step(const Arguments& arguments, size_t end, Connection& connection);
   void name_singles(const Arguments& arguments, size_t end);
-  Part next_single(const Arguments& arguments);
+  Part next_single(const Arguments& arguments, const Connection& connection);
 
   Verb verb_ = Verb::kGet;
   node::Level level_{};

@@ -104,7 +104,7 @@ void render(Rendering rendering, node::Reply& reply, ReplyWriter writer) {
         writer.bulk(std::to_string(scan.cursor) + (scan.after ? ":" + *scan.after : ""));
       }
       writer.array(scan.keys.size());
-      for (const std::string& key : scan.keys) writer.bulk(key);
+      for (const std::string& key : scan.keys) writer.bulk(storage::plain_name(key));
       return;
     }
     case Rendering::kNumber:
@@ -124,9 +124,11 @@ void render(Rendering rendering, node::Reply& reply, ReplyWriter writer) {
     case Rendering::kHotKeys:
       writer.array(as<node::HotKeysReply>(reply).keys.size());
       for (const auto& [key, per_second] : as<node::HotKeysReply>(reply).keys) {
-        writer.array(2);
-        writer.bulk(key);
+        const node::Database database = storage::database_of(key);
+        writer.array(database == 0 ? 2 : 3);
+        writer.bulk(storage::plain_name(key));
         writer.integer(static_cast<int64_t>(per_second));
+        if (database != 0) writer.integer(database);
       }
       return;
     case Rendering::kCausal: {

@@ -137,7 +137,8 @@ void Transaction::on_watched(std::string_view key, const node::GetReply& read) {
 
 void Transaction::on_watch_refused(std::string_view first_key, size_t count) {
   // Only a WATCH of the same key is a new try, and none may forget what an earlier one has read.
-  if (refusal.empty()) unread = first_key.substr(0, node::kKeyBytesMax + 1);
+  if (refusal.empty())
+    unread = first_key.substr(0, storage::kDatabasePrefixBytes + node::kKeyBytesMax + 1);
   if (refusal == kUnreadWords && (count > 1 || unread != first_key)) refusal.clear();
   if (!refusal.empty()) return;  // watches_any() can take long
   refuse(watches_any() || count > 1 || unread != first_key ? kPreviousErrorsWords : kUnreadWords);

@@ -39,12 +39,13 @@ struct Transaction {
 
   bool is_open = false;  // between MULTI and EXEC
   std::map<std::string, Key, std::less<>> keys{};
-  pb::AtomicCommand command{};             // the steps
-  node::Level level{};                     // the highest of their writes
-  std::vector<QueuedAnswer> answers{};     // one for each queued command
-  std::vector<node::Request> questions{};  // of those that ask the Node, and have no key
-  std::optional<ClientNames> names{};      // of the connection after EXEC, if they change
-  size_t bytes = 0;                        // of the values in the steps, and of the texts
+  pb::AtomicCommand command{};               // the steps
+  node::Level level{};                       // the highest of their writes
+  std::vector<QueuedAnswer> answers{};       // one for each queued command
+  std::vector<node::Request> questions{};    // of those that ask the Node, and have no key
+  std::optional<ClientNames> names{};        // of the connection after EXEC, if they change
+  std::optional<node::Database> database{};  // likewise
+  size_t bytes = 0;                          // of the values in the steps, and of the texts
   size_t key_bytes = 0;
   std::string refusal{};  // if not empty: what EXEC says behind "Transaction discarded"
   std::string unread{};   // the key whose WATCH has failed, if that is the refusal

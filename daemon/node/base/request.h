@@ -16,6 +16,7 @@
 #include "daemon/node/base/change_steps.h"
 #include "daemon/node/base/glob.h"
 #include "storage/backup.h"
+#include "storage/databases.h"
 #include "storage/record.h"
 #include "storage/version.h"
 
@@ -35,8 +36,11 @@ constexpr uint32_t kInnerConnection = UINT32_MAX;
 
 enum class Protocol : uint8_t { kResp2 = 2, kResp3 = 3 };
 using storage::ValueType;
+// All keys of requests and replies are stored ones, which name their database.
+using storage::Database;
+using storage::kDatabases;
 
-constexpr size_t kKeyBytesMax = 64 * 1024;
+constexpr size_t kKeyBytesMax = 64 * 1024;  // of its plain name
 constexpr size_t kValueBytesMax = 16 * 1024 * 1024;
 constexpr size_t kSiblingsMax = 100;  // values of a causal key
 // Daemons that write a causal key at once can take it beyond its limits. A restore may go so many
@@ -146,9 +150,12 @@ struct ScriptRequest {
   std::vector<std::string> words{};  // the script, or digests
 };
 
-// FLUSHDB. It takes as long as it needs.
+// FLUSHDB and FLUSHALL. It takes as long as it needs.
 struct FlushRequest {
   Level level{};
+  std::optional<Database> database{};  // none: all
+
+  bool operator==(const FlushRequest&) const = default;
 };
 
 // The patterns of the keys that a client may see; null: all.
@@ -164,14 +171,16 @@ struct ScanRequest {
   VisibleKeys visible{};
   // TORC.SCAN: the reply may end among keys of one hash. SCAN leaves out what no page has room for.
   bool is_exhaustive = false;
-  std::optional<std::string> after{};  // as the last reply says
-  std::optional<ValueType> type{};     // of plain values; none: any
+  std::optional<std::string> after{};    // as the last reply says
+  std::optional<ValueType> type{};       // of plain values; none: any
+  std::optional<Database> database = 0;  // none: all
 };
 // KEYS: all keys of this pattern, or an error when there are too many to look at.
 struct KeysRequest {
   std::string pattern;
   Level level;
   VisibleKeys visible{};
+  Database database = 0;
 };
 
 // TORC.HOTKEYS: the keys that this daemon was asked for most in the last second.
@@ -235,7 +244,9 @@ struct OwnersRequest {
 struct RingRequest {        // TORC.RING
   bool shows_seed = false;  // with it one can choose keys that all fall into one partition
 };
-struct SizeRequest {};                  // DBSIZE
+struct SizeRequest {  // DBSIZE
+  Database database = 0;
+};
 struct StatusRequest {};                // TORC.STATUS
 struct TimeRequest {};                  // TIME: answered with milliseconds since the Unix epoch
 struct InfoRequest {                    // INFO

@@ -85,7 +85,8 @@ Mode Coordinator::mode_of(const Command& command) const {
 }
 
 std::optional<ErrorReply> Coordinator::refusal_of(const Command& command) const {
-  if (command.key().size() > kKeyBytesMax && !storage::is_page_key(command.key()))
+  if (storage::plain_name(command.key()).size() > kKeyBytesMax &&
+      !storage::is_page_key(command.key()))
     return long_key_error();
   if (const auto* const put = command.as<PutRequest>(); put && put->value.size() > kValueBytesMax) {
     return ErrorReply{ErrorReply::kTooBig,

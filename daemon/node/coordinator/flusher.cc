@@ -5,14 +5,14 @@
 namespace torc::node {
 
 void Flusher::on_request(RequestId id, FlushRequest request) {
-  waiting_.push_back({id, request.level});
+  waiting_.push_back({id, request});
   if (served_.empty()) begin();
 }
 
 void Flusher::begin() {
-  const Level level = waiting_.front().level;
+  const FlushRequest first = waiting_.front().request;
   for (const Client& client : std::exchange(waiting_, {}))
-    (client.level == level ? served_ : waiting_).push_back(client);
+    (client.request == first ? served_ : waiting_).push_back(client);
   page_ = {};
   error_.reset();
   scan();
@@ -24,7 +24,8 @@ void Flusher::scan() {
                       .count = kKeysAtOnce,
                       .level = {},
                       .is_exhaustive = true,
-                      .after = page_.after};
+                      .after = page_.after,
+                      .database = served_.front().request.database};
   runtime_.inner.ask(std::move(request), {}, [this](Reply& reply) {
     if (auto* const page = std::get_if<ScanReply>(&reply)) page_ = std::move(*page);
     removing_ = 1 + page_.keys.size();
@@ -37,7 +38,7 @@ void Flusher::remove(const std::string& key) {
   PutRequest deletion;
   deletion.key = key;
   deletion.tombstone = true;
-  deletion.level = served_.front().level;
+  deletion.level = served_.front().request.level;
   runtime_.inner.ask(std::move(deletion), {}, [this, key](Reply& reply) {
     const auto* const error = std::get_if<ErrorReply>(&reply);
     error != nullptr && error->code == ErrorReply::kWrongType ? remove_causal(key)

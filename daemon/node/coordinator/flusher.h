@@ -1,6 +1,6 @@
-// Flusher: runs FLUSHDB: scans all keys and deletes them, a page at a time. So it deletes all that
-// was written before it began, and perhaps some of what is written meanwhile. One runs at a time;
-// those who ask meanwhile share the next. Driven by its inner requests.
+// Flusher: runs FLUSHDB and FLUSHALL: scans the keys and deletes them, a page at a time. So it
+// deletes all that was written before it began, and perhaps some of what is written meanwhile. One
+// runs at a time; those who ask meanwhile share the next. Driven by its inner requests.
 #pragma once
 
 #include <optional>
@@ -21,7 +21,7 @@ class Flusher {
  private:
   struct Client {
     RequestId id;
-    Level level;
+    FlushRequest request;
   };
 
   void begin();
@@ -33,7 +33,7 @@ class Flusher {
   void finish(const Reply& reply);
 
   Runtime& runtime_;
-  std::vector<Client> served_;  // all with one level
+  std::vector<Client> served_;  // all with the same request
   std::vector<Client> waiting_;
   ScanReply page_;  // says where to go on
   size_t removing_ = 0;

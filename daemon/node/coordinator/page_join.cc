@@ -73,7 +73,8 @@ ScanReply join_pages(OwnersPages pages, const PageQuery& query, uint64_t now_ms)
   }
   for (const auto& [key, known] : records) {
     if (!takes(query.wanted, known.record.has_siblings())) continue;
-    if (storage::is_reserved(key)) continue;
+    if (storage::is_internal(key)) continue;
+    if (query.database && storage::database_of(key) != query.database) continue;
     if (!known.record.lock.empty()) {
       reply.locked.emplace_back(key);
       continue;

@@ -23,6 +23,7 @@ struct PageQuery {
   std::vector<NodeId> left_out{};      // owners that are not asked
   std::optional<std::string> after{};  // as in storage::ReadPage
   std::optional<ValueType> type{};
+  std::optional<Database> database{};  // none: all
 };
 
 using OwnersPages = std::span<const storage::ReadPageResult>;

@@ -49,6 +49,7 @@ void Scanner::on_scan(RequestId id, ScanRequest request) {
        .level = request.level,
        .wanted = request.wanted,
        .type = request.type,
+       .database = request.database,
        .visible = std::move(request.visible),
        .is_exhaustive = request.is_exhaustive,
        .begin = request.cursor,
@@ -63,6 +64,7 @@ void Scanner::on_keys(RequestId id, KeysRequest request) {
        .count = kKeysMax,
        .pattern = std::move(request.pattern),
        .level = request.level,
+       .database = request.database,
        .visible = std::move(request.visible),
        .batch = kPartitionsAtOnce});
 }
@@ -132,7 +134,8 @@ void Scanner::read_on(uint32_t number, Call& call) {
                  .level = call.level,
                  .wanted = call.wanted,
                  .after = i == 0 ? call.after : std::nullopt,
-                 .type = call.type},
+                 .type = call.type,
+                 .database = call.database},
                 [this, id](Reply& page) { read_.emplace_back(id, std::move(page)); });
   }
 }
@@ -236,10 +239,11 @@ std::optional<uint64_t> Scanner::take_keys(Call& call, std::vector<std::string>&
   uint64_t user_steps = 0;
   for (std::string& key : keys) {
     ++call.looked_at;
+    const std::string_view name = storage::plain_name(key);
     // First, so that no limit and no delay tells whether the pattern matches a hidden key.
-    const bool is_visible = !call.visible || any_matches(*call.visible, key, user_steps);
+    const bool is_visible = !call.visible || any_matches(*call.visible, name, user_steps);
     if (user_steps > kUserStepsMax) return std::nullopt;
-    if (!is_visible || !call.glob->matches(key, steps)) continue;
+    if (!is_visible || !call.glob->matches(name, steps)) continue;
     call.found_bytes += key.size() + sizeof(std::string);
     found_bytes_ += key.size() + sizeof(std::string);
     kept.push_back(std::move(key));

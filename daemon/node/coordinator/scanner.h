@@ -66,6 +66,7 @@ class Scanner final : public Part {
     Level level{};
     ValueKind wanted = ValueKind::kAny;
     std::optional<ValueType> type{};
+    std::optional<Database> database{};
     VisibleKeys visible{};
     bool is_exhaustive = false;
     // Its level is above a majority, so it can wait for a silent owner. Such calls leave half of

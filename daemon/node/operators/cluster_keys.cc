@@ -11,16 +11,45 @@ namespace torc::node {
 
 using storage::KeyTally;
 
+namespace {
+
+void tell_shares(const KeyTally& tally, std::optional<uint32_t> place, pb::KeyCounts& told) {
+  for (const auto& [database, share] : tally.others) {
+    pb::KeyCounts::Share& added = *told.add_shares();
+    if (place) added.set_place(*place);
+    added.set_database(database);
+    added.set_keys(share.keys);
+    added.set_expiring(share.expiring);
+  }
+}
+
+// That of all its partitions, and then those of the counted ones.
+std::vector<KeyTally> tallies_in(const pb::KeyCounts& told) {
+  std::vector<KeyTally> tallies{{.keys = told.all_keys(), .expiring = told.all_expiring()}};
+  for (int i = 0; i < std::min(told.keys_size(), told.expiring_size()); ++i)
+    tallies.push_back({.keys = told.keys(i), .expiring = told.expiring(i)});
+  for (const pb::KeyCounts::Share& share : told.shares()) {
+    const size_t at = share.has_place() ? size_t{share.place()} + 1 : 0;
+    if (at < tallies.size() && share.database() != 0)
+      tallies[at].others[share.database()] = {share.keys(), share.expiring()};
+  }
+  return tallies;
+}
+
+}  // namespace
+
 void tell_counts(const ClusterView& view, NodeId member, const storage::CountKeysResult& counts,
                  pb::StatusReply& reply) {
   if (!counts.all) return;
   pb::KeyCounts& told = *reply.mutable_counts();
   told.set_all_keys(counts.all->keys);
   told.set_all_expiring(counts.all->expiring);
+  tell_shares(*counts.all, std::nullopt, told);
   PartitionSet counted(view.partitions());
   for (const auto& [partition, tally] : counts.counted) {
     if (!contains(view.owners(partition), member)) continue;
     counted.insert(partition);
+    tell_shares(tally, static_cast<uint32_t>(told.keys_size()), told);
     told.add_keys(tally.keys);
     told.add_expiring(tally.expiring);
   }
@@ -48,13 +77,13 @@ std::optional<KeyTally> cluster_keys(const ClusterView& view,
   for (const auto& [member, reply] : replies) {
     if (!reply.has_counts() || !owned.contains(member)) continue;
     const pb::KeyCounts& told = reply.counts();
-    in_copies += {.keys = told.all_keys(), .expiring = told.all_expiring()};
+    std::vector<KeyTally> tallies = tallies_in(told);
+    in_copies += tallies.front();
     copies += owned.at(member);
-    int at = 0;
+    size_t at = 1;
     for (const uint32_t partition : PartitionSet(told.counted(), view.partitions()).partitions()) {
-      if (at == std::min(told.keys_size(), told.expiring_size())) break;
-      by_partition[partition].push_back({.keys = told.keys(at), .expiring = told.expiring(at)});
-      ++at;
+      if (at == tallies.size()) break;
+      by_partition[partition].push_back(std::move(tallies[at++]));
     }
   }
   if (copies == 0) return std::nullopt;

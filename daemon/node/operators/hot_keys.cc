@@ -50,7 +50,7 @@ HotKeysReply HotKeys::reply_to(const HotKeysRequest& request, Instant now) {
   for (const Counter& counter : last_) {
     if (reply.keys.size() == kShownMax || steps > kUserStepsMax) break;
     if (counter.samples < kSamplesMin) continue;
-    if (!request.visible || any_matches(*request.visible, counter.key, steps))
+    if (!request.visible || any_matches(*request.visible, storage::plain_name(counter.key), steps))
       reply.keys.emplace_back(counter.key, counter.count);
   }
   return reply;

@@ -146,9 +146,11 @@ std::string info_text(const Runtime& runtime, const ClusterState& cluster, const
   out.field("torc_alarms", metrics.alarms);
 
   out.section("Keyspace");
-  if (keys && keys->keys > 0) {
-    out.field("db0", "keys=" + std::to_string(keys->keys) +
-                         ",expires=" + std::to_string(keys->expiring) + ",avg_ttl=0");
+  for (Database database = 0; keys && database < kDatabases; ++database) {
+    const storage::KeyTally::Share share = keys->of(database);
+    if (share.keys == 0) continue;
+    out.field("db" + std::to_string(database), "keys=" + std::to_string(share.keys) + ",expires=" +
+                                                   std::to_string(share.expiring) + ",avg_ttl=0");
   }
   return out.take();
 }

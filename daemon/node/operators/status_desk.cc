@@ -33,6 +33,10 @@ void StatusDesk::report(Kind kind, RequestId id) {
   if (has_room_for(id)) line_up(kind, {.id = id});
 }
 
+void StatusDesk::on_size(RequestId id, Database database) {
+  if (has_room_for(id)) line_up(kSize, {.id = id, .database = database});
+}
+
 void StatusDesk::count_keys(bool is_glance, KeysSink sink) {
   if (running() >= kOperationsMax) return sink(std::nullopt);
   line_up(is_glance ? kGlance : kSize, {.sink = std::move(sink)});
@@ -61,16 +65,23 @@ void StatusDesk::begin_report(Kind kind) {
 void StatusDesk::end_report(Kind kind, const std::vector<Client>& clients,
                             const StatusOperation::Replies& replies) {
   std::optional<storage::KeyTally> tally;
-  const Reply reply = [&]() -> Reply {
+  const Reply without_tally = [&]() -> Reply {
     if (kind == kStatus)
       return TextReply{status_json(runtime_, cluster_, time_, health_, disk_, replies)};
     if (kind == kMigration) return TextReply{migration_json(cluster_, replies)};
     tally = cluster_keys(*cluster_.view, replies);
-    if (!tally) return ErrorReply{ErrorReply::kTimeout, "no member could count its keys in time"};
-    return IntegerReply{static_cast<int64_t>(tally->keys)};
+    return ErrorReply{ErrorReply::kTimeout, "no member could count its keys in time"};
   }();
-  for (const Client& client : clients)
-    client.sink ? client.sink(tally) : runtime_.env.answer(client.id, reply);
+  for (const Client& client : clients) {
+    if (client.sink) {
+      client.sink(tally);
+    } else if (tally) {
+      const auto keys = static_cast<int64_t>(tally->of(client.database).keys);
+      runtime_.env.answer(client.id, IntegerReply{keys});
+    } else {
+      runtime_.env.answer(client.id, without_tally);
+    }
+  }
 }
 
 void StatusDesk::on_autopilot(RequestId id) {

@@ -54,7 +54,7 @@ class StatusDesk final : public Part {
   void start();
   // REQUIRES for the rest: started.
   void on_status(RequestId id) { report(kStatus, id); }        // the JSON of `torc status --json`
-  void on_size(RequestId id) { report(kSize, id); }            // keys of the whole cluster
+  void on_size(RequestId id, Database database = 0);           // its keys in the whole cluster
   void on_migration(RequestId id) { report(kMigration, id); }  // of moving data, as JSON
   void on_autopilot(RequestId id);
   // The keys of the whole cluster, for INFO. `sink` is called once; at once if too many requests
@@ -87,7 +87,8 @@ class StatusDesk final : public Part {
   enum Kind { kStatus, kSize, kGlance, kMigration, kOther, kKinds };
   struct Client {
     RequestId id = 0;
-    KeysSink sink{};  // takes the place of the answer
+    KeysSink sink{};        // takes the place of the answer
+    Database database = 0;  // of DBSIZE
   };
   struct Line {
     size_t running = 0;

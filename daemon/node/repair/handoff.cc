@@ -41,7 +41,8 @@ void Handoff::on_message(const pb::Envelope& message) {
   const pb::KeptWrite& write = message.handoff();
   const Asker asker{write.operation(), {message.from()}, Address::from_bytes(message.sender())};
   const auto record = storage::RecordView::parse(write.record());
-  const bool is_sound = record && record->version && write.key().size() <= kKeyBytesMax &&
+  const bool is_sound = record && record->version &&
+                        storage::plain_name(write.key()).size() <= kKeyBytesMax &&
                         write.record().size() <= kRecordBytesMax;
   if (is_sound) runtime_.observe(record->version.hlc);
   const pb::ReplicaStatus status =

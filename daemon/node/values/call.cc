@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "daemon/node/values/other_keys.h"
 #include "storage/tree/layout.h"
 
 namespace torc::node {
@@ -61,8 +62,25 @@ double Call::score(size_t i, const char* error) {
   return number.value_or(0);
 }
 
+Database Call::database_at(size_t i) {
+  const int64_t number = integer(i);
+  if (number < 0 || number >= kDatabases) fail(kNoSuchDatabase);
+  return failed() ? 0 : static_cast<Database>(number);
+}
+
 Key& Call::key(size_t i) {
-  Key* const found = failed() ? nullptr : keyspace.find(arguments[i]);
+  return find_key(caller_.database, i);
+}
+
+Key& Call::key_in(Database database, size_t i) {
+  if (!failed()) fail(reach_key(database, arguments[i], caller_, keyspace));
+  return find_key(database, i);
+}
+
+Key& Call::find_key(Database database, size_t i) {
+  Key* const found = failed()        ? nullptr
+                     : database == 0 ? keyspace.find(arguments[i])
+                                     : keyspace.find(storage::stored_key(database, arguments[i]));
   if (found != nullptr) return *found;
   fail("ERR the command uses a key that it has not named");
   unknown_ = {};
@@ -103,9 +121,8 @@ void Call::replace(size_t i, ValueType type, CollectionWriter collection) {
   if (!is_void()) key(i).state.expires_at_ms = 0;
 }
 
-void Call::put(size_t i, AtomicState state) {
-  if (lacks_pages_) return;
-  Key& written = key(i);
+void Call::put(Key& written, AtomicState state) {
+  if (is_void()) return;
   if (state.value) keyspace.work += state.value->size() / kBytesPerWork;
   written.is_written |= state.value || written.state.value;
   written.state = std::move(state);

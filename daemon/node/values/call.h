@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "daemon/node/values/arguments.h"
 #include "daemon/node/values/keyspace.h"
@@ -22,6 +23,7 @@ using storage::Elements;
 constexpr const char* kSyntaxError = "ERR syntax error";
 constexpr const char* kNotPositive = "ERR value is out of range, must be positive";
 constexpr const char* kDamagedCollection = "ERR the stored collection is damaged";
+constexpr const char* kNoSuchDatabase = "ERR DB index is out of range";
 constexpr const char* kNoKeys = "ERR numkeys should be greater than 0";
 
 struct Caller {
@@ -29,10 +31,11 @@ struct Caller {
   bool may_read = true;
   uint64_t random = 0;                   // the state of next_random()
   const pb::AtomicStep* step = nullptr;  // tells which keys it may use; null: all
+  Database database = 0;
 
   static Caller of(const pb::AtomicStep& step) {
     return {step.is_resp3() ? Protocol::kResp3 : Protocol::kResp2, !step.denies_read(), step.seed(),
-            &step};
+            &step, step.database() % kDatabases};
   }
 };
 
@@ -81,11 +84,15 @@ class Call {
   bool is_option(size_t i, std::string_view upper) const { return i + 1 < size() && is(i, upper); }
   int64_t integer(size_t i, const char* error = kNotAnInteger);
   size_t at_least(size_t i, int64_t least, const char* error);
+  Database database_at(size_t i);
   double score(size_t i, const char* error = kNotAFloat);
 
   // ---- Keys, by the number of the word that names them
 
   Key& key(size_t i);
+  // The key of that name in any database, which the request need not have named (other_keys.h).
+  Key& key_in(Database database, size_t i);
+  Database database() const { return caller_.database; }
   bool exists(size_t i) { return key(i).state.value.has_value(); }
   // Empty if there is none. Fails if it has another type.
   std::string_view value(size_t i, ValueType type);
@@ -95,7 +102,8 @@ class Call {
   void store(size_t i, ValueType type, const Elements& elements);
   // The same for a key of any type, which loses its expiry.
   void replace(size_t i, ValueType type, CollectionWriter collection);
-  void put(size_t i, AtomicState state);
+  void put(size_t i, AtomicState state) { put(key(i), std::move(state)); }
+  void put(Key& written, AtomicState state);
 
   // ---- What comes from a value
 
@@ -108,6 +116,8 @@ class Call {
   uint64_t random() { return next_random(caller_.random); }
 
  private:
+  Key& find_key(Database database, size_t i);
+
   Caller& caller_;
   std::string& out_;
   const uint64_t work_before_ = keyspace.work;

@@ -68,6 +68,7 @@ constexpr auto kRows = std::to_array<ValueCommand>({
     {{"PEXPIREAT", -3, kRemovesFast, kOneKey, "keyspace", "Has a key expire at a time in milliseconds"}, commands::expire, outlooks::expire},
     {{"PEXPIRETIME", 2, kReadsFast, kOneKey, "keyspace", "When a key expires, in milliseconds"}, commands::ttl},
     {{"PTTL", 2, kReadsFast, kOneKey, "keyspace", "How many milliseconds a key has left"}, commands::ttl},
+    {{"MOVE", 3, kRemovesFast, kOneKey, "keyspace", "Moves a key to another database"}, commands::move_key},
     {{"RENAME", 3, kRemoves, kTwoKeys, "keyspace", "Gives a value another key"}, commands::rename},
     {{"RENAMENX", 3, kRemovesFast, kTwoKeys, "keyspace", "Gives a value another key, if that has none"}, commands::rename},
     {{"SORT", -2, kWrites, kOneKey, "keyspace", "The elements of a list, set or sorted set in order"}, commands::sort, outlooks::takes_elements},

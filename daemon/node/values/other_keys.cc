@@ -1,13 +1,15 @@
 #include "daemon/node/values/other_keys.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "daemon/node/base/glob.h"
 #include "storage/key_codec.h"
 
 namespace torc::node {
 
-std::string reach_key(std::string_view name, const Caller& caller, Keyspace& keyspace) {
+std::string reach_key(Database database, std::string_view name, const Caller& caller,
+                      Keyspace& keyspace) {
   if (storage::is_reserved(name)) return "ERR keys that begin so are reserved for torc itself";
   if (name.size() > kKeyBytesMax) return "TOOBIG " + long_key_error().message;
   if (const pb::AtomicStep* const step = caller.step; step != nullptr && step->denies_channels()) {
@@ -16,12 +18,14 @@ std::string reach_key(std::string_view name, const Caller& caller, Keyspace& key
     if (!any_matches(patterns, name, keyspace.work))
       return "NOPERM this user may not use the key '" + escaped(name, 64) + "'";
   }
-  if (std::ranges::binary_search(keyspace.keys, name, {}, &Key::name)) return {};
+  std::string stored = storage::stored_key(database, name);
+  if (std::ranges::binary_search(keyspace.keys, std::string_view(stored), {}, &Key::name))
+    return {};
   if (keyspace.keys.size() + keyspace.lacking.size() >= TransactionRequest::kKeysMax) {
     return "TOOBIG one step can have at most " + std::to_string(TransactionRequest::kKeysMax) +
            " keys";
   }
-  auto& [kept, key] = *keyspace.lacking.try_emplace(std::string(name)).first;
+  auto& [kept, key] = *keyspace.lacking.try_emplace(std::move(stored)).first;
   key.name = kept;
   return {};
 }

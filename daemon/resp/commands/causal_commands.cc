@@ -25,17 +25,19 @@ void request_causal_put(node::CausalPutRequest put, Rendering rendering, Action&
 
 namespace handlers {
 
-void get_causal(const Arguments& arguments, Connection&, Action& action) {
+void get_causal(const Arguments& arguments, Connection& connection, Action& action) {
   if (!check_key(arguments[1], action)) return;
   action.kind = Action::Kind::kRequest;
   action.rendering = Rendering::kCausal;
-  action.request = node::GetRequest{std::string(arguments[1]), {}, node::ValueKind::kCausal};
+  action.request =
+      node::GetRequest{connection.stored_key(arguments[1]), {}, node::ValueKind::kCausal};
 }
 
-void set_causal(const Arguments& arguments, Connection&, Action& action) {
+void set_causal(const Arguments& arguments, Connection& connection, Action& action) {
   if (!check_key(arguments[1], action) || !check_value(arguments[2], action)) return;
-  node::CausalPutRequest put{
-      .key = std::string(arguments[1]), .values = {std::string(arguments[2])}, .context = {}};
+  node::CausalPutRequest put{.key = connection.stored_key(arguments[1]),
+                             .values = {std::string(arguments[2])},
+                             .context = {}};
   put.is_oversize =
       arguments.size() % 2 == 0 && equals_word(arguments[arguments.size() - 1], "OVERSIZE");
   const size_t end = arguments.size() - (put.is_oversize ? 1 : 0);
@@ -62,14 +64,15 @@ void set_causal(const Arguments& arguments, Connection&, Action& action) {
   request_causal_put(std::move(put), Rendering::kOk, action);
 }
 
-void del_causal(const Arguments& arguments, Connection&, Action& action) {
+void del_causal(const Arguments& arguments, Connection& connection, Action& action) {
   if (!check_key(arguments[1], action)) return;
   if (!equals_word(arguments[2], "CONTEXT")) {
     return answer_error("ERR syntax error: TORC.DELV key CONTEXT context", action);
   }
-  request_causal_put(
-      {.key = std::string(arguments[1]), .values = {}, .context = std::string(arguments[3])},
-      Rendering::kExisted, action);
+  request_causal_put({.key = connection.stored_key(arguments[1]),
+                      .values = {},
+                      .context = std::string(arguments[3])},
+                     Rendering::kExisted, action);
 }
 
 }  // namespace handlers

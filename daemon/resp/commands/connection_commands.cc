@@ -99,8 +99,10 @@ void reset(const Arguments&, Connection& connection, Action& action) {
 void select(const Arguments& arguments, Connection& connection, Action& action) {
   const std::optional<int64_t> index = parse_integer(arguments[1]);
   if (!index) return answer_error("ERR value is not an integer or out of range", action);
-  if (*index != 0)
-    return answer_error("ERR DB index is out of range: torc has only database 0", action);
+  if (*index != 0 && connection.info.cluster)
+    return answer_error("ERR SELECT is not allowed in cluster mode", action);
+  if (*index < 0 || *index >= node::kDatabases) return answer_error(node::kNoSuchDatabase, action);
+  connection.database = static_cast<node::Database>(*index);
   answer_ok(connection, action);
 }
 

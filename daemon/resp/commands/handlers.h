@@ -112,7 +112,8 @@ TORC_HANDLER(backup);
 bool check_key(std::string_view key, Action& action);
 bool check_value(std::string_view value, Action& action, size_t other_bytes = 0);
 
-void request_get(std::string_view key, node::Level level, Rendering rendering, Action& action,
+void request_get(std::string_view key, node::Level level, Rendering rendering,
+                 const Connection& connection, Action& action,
                  node::ValueKind wanted = node::ValueKind::kPlain);
 // In a transaction: the command on values that has these words, in place of the one that was sent.
 void request_call(std::initializer_list<std::string_view> words, node::Level write_level,

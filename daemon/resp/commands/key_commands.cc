@@ -66,19 +66,19 @@ void request(node::Request asked, Rendering rendering, Action& action) {
   action.request = std::move(asked);
 }
 
-void request_get(std::string_view key, node::Level level, Rendering rendering, Action& action,
-                 node::ValueKind wanted) {
+void request_get(std::string_view key, node::Level level, Rendering rendering,
+                 const Connection& connection, Action& action, node::ValueKind wanted) {
   if (!check_key(key, action)) return;
   action.kind = Action::Kind::kRequest;
   action.rendering = rendering;
-  action.request = node::GetRequest{std::string(key), level, wanted};
+  action.request = node::GetRequest{connection.stored_key(key), level, wanted};
 }
 
 namespace handlers {
 
 void get(const Arguments& arguments, Connection& connection, Action& action) {
   if (connection.transaction.is_open) return call(arguments, connection, action);
-  request_get(arguments[1], connection.read_level, Rendering::kValue, action);
+  request_get(arguments[1], connection.read_level, Rendering::kValue, connection, action);
 }
 
 void del(const Arguments& arguments, Connection& connection, Action& action) {

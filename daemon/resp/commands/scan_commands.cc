@@ -23,9 +23,10 @@ void begin_scan(const Arguments& arguments, bool is_exhaustive, Connection& conn
   node::ScanRequest request{.cursor = *cursor,
                             .level = connection.read_level,
                             .visible = keys_of(connection.user),
-                            .is_exhaustive = is_exhaustive};
+                            .is_exhaustive = is_exhaustive,
+                            .database = connection.database};
   if (colon != std::string_view::npos) request.after = arguments[1].substr(colon + 1);
-  if (request.after && request.after->size() > node::kKeyBytesMax) {
+  if (request.after && storage::plain_name(*request.after).size() > node::kKeyBytesMax) {
     return answer_error("ERR invalid cursor", action);
   }
   bool has_type = true;
@@ -72,8 +73,9 @@ void flush(const Arguments& arguments, Connection& connection, Action& action) {
                         (equals_word(arguments[1], "SYNC") || equals_word(arguments[1], "ASYNC"));
   if (arguments.size() > 1 && !has_mode) return answer_error("ERR syntax error", action);
   const bool is_linear = connection.write_level.kind == node::Level::kLinear;
-  request(node::FlushRequest{is_linear ? node::Level() : connection.write_level}, Rendering::kOk,
-          action);
+  node::FlushRequest asked{is_linear ? node::Level() : connection.write_level};
+  if (equals_word(arguments[0], "FLUSHDB")) asked.database = connection.database;
+  request(asked, Rendering::kOk, action);
   action.is_barrier = true;
 }
 
@@ -94,8 +96,8 @@ void hot_keys(const Arguments& /*arguments*/, Connection& connection, Action& ac
 void keys(const Arguments& arguments, Connection& connection, Action& action) {
   action.kind = Action::Kind::kRequest;
   action.rendering = Rendering::kKeys;
-  action.request =
-      node::KeysRequest{std::string(arguments[1]), connection.read_level, keys_of(connection.user)};
+  action.request = node::KeysRequest{std::string(arguments[1]), connection.read_level,
+                                     keys_of(connection.user), connection.database};
 }
 
 }  // namespace handlers

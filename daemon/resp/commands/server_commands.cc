@@ -26,7 +26,7 @@ std::vector<Setting> settings_of(const SessionInfo& info) {
       {"appendfsync", "always"},
       {"appendonly", "yes"},
       {"cluster-enabled", info.cluster ? "yes" : "no"},
-      {"databases", "1"},
+      {"databases", std::to_string(info.cluster ? 1 : node::kDatabases)},
       {"maxmemory", "0"},
       {"maxmemory-policy", "noeviction"},
       {"proto-max-bulk-len", "16777216"},
@@ -234,10 +234,10 @@ void config(const Arguments& arguments, Connection& connection, Action& action) 
   }
 }
 
-void dbsize(const Arguments&, Connection&, Action& action) {
+void dbsize(const Arguments&, Connection& connection, Action& action) {
   action.kind = Action::Kind::kRequest;
   action.rendering = Rendering::kNumber;
-  action.request = node::SizeRequest{};
+  action.request = node::SizeRequest{connection.database};
 }
 
 void info(const Arguments& arguments, Connection& connection, Action& action) {

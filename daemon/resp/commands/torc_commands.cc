@@ -114,11 +114,11 @@ void consistency(const Arguments& arguments, Connection& connection, Action& act
   answer_ok(connection, action);
 }
 
-void owners(const Arguments& arguments, Connection&, Action& action) {
+void owners(const Arguments& arguments, Connection& connection, Action& action) {
   if (!check_key(arguments[1], action)) return;
   action.kind = Action::Kind::kRequest;
   action.rendering = Rendering::kOwners;
-  action.request = node::OwnersRequest{std::string(arguments[1])};
+  action.request = node::OwnersRequest{connection.stored_key(arguments[1])};
 }
 
 void ring(const Arguments&, Connection& connection, Action& action) {
@@ -142,7 +142,7 @@ void get_at(const Arguments& arguments, Connection& connection, Action& action) 
   if (connection.transaction.is_open)
     return queue_get(arguments[1], with_expiry, connection, action);
   request_get(arguments[1], *level, with_expiry ? Rendering::kValueAndExpiry : Rendering::kValue,
-              action);
+              connection, action);
 }
 
 // [LEVEL l] [PXAT ms] [AT ms] [TYPE t]
@@ -177,15 +177,15 @@ void set_at(const Arguments& arguments, Connection& connection, Action& action) 
     (is_expiry ? put.expires_at_ms : put.written_at_ms) = *ms;
   }
   if (!check_key(arguments[1], action) || !check_value(arguments[2], action)) return;
-  put.key = arguments[1];
+  put.key = connection.stored_key(arguments[1]);
   put.value = arguments[2];
   if (type != node::ValueType::kString) return request_typed_set(std::move(put), type, action);
   if (!connection.transaction.is_open || put.written_at_ms)  // EXEC refuses the latter
     return request(std::move(put), Rendering::kKept, action);
   if (!put.expires_at_ms)
-    return request_call({"SET", put.key, put.value}, put.level, connection, action);
-  request_call({"SET", put.key, put.value, "PXAT", std::to_string(*put.expires_at_ms)}, put.level,
-               connection, action);
+    return request_call({"SET", arguments[1], put.value}, put.level, connection, action);
+  request_call({"SET", arguments[1], put.value, "PXAT", std::to_string(*put.expires_at_ms)},
+               put.level, connection, action);
 }
 
 void del_at(const Arguments& arguments, Connection& connection, Action& action) {
@@ -194,7 +194,7 @@ void del_at(const Arguments& arguments, Connection& connection, Action& action) 
   if (connection.transaction.is_open)
     return request_call({"DEL", arguments[1]}, *level, connection, action);
   node::PutRequest put;
-  put.key = arguments[1];
+  put.key = connection.stored_key(arguments[1]);
   put.tombstone = true;
   put.level = *level;
   request(std::move(put), Rendering::kExisted, action);

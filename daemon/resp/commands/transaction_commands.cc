@@ -32,13 +32,17 @@ void prepare_queued(const Command& command, const Arguments& arguments, Connecti
   if (command.handler == handlers::hello || command.handler == handlers::consistency) return;
   // EXEC looks at the watched key before it runs anything.
   if (command.handler == handlers::unwatch) return answer_ok(connection, action);
-  if (command.handler != handlers::client) return command.handler(arguments, connection, action);
 
+  // It sees the connection as the commands before it will leave it.
   Transaction& transaction = connection.transaction;
-  ClientNames before = connection.names;
-  if (transaction.names) connection.names = *transaction.names;
+  const node::Database database = connection.database;
+  connection.database = transaction.database.value_or(database);
+  std::optional<ClientNames> names;
+  if (command.handler == handlers::client) names = connection.names;
+  if (names && transaction.names) connection.names = *transaction.names;
   command.handler(arguments, connection, action);
-  transaction.names = std::exchange(connection.names, std::move(before));
+  if (names) transaction.names = std::exchange(connection.names, *std::move(names));
+  transaction.database = std::exchange(connection.database, database);
 }
 
 void queue(const Command& command, const Arguments& arguments, Connection& connection,
@@ -88,13 +92,17 @@ void discard(const Arguments&, Connection& connection, Action& action) {
 void exec(const Arguments&, Connection& connection, Action& action) {
   if (!connection.transaction.is_open) return answer_error("ERR EXEC without MULTI", action);
   Transaction transaction = std::exchange(connection.transaction, {});
-  // The names change now, before it is known whether a watched key has changed.
+  // Names and database change now, before it is known whether a watched key has changed.
   if (transaction.names && *transaction.names != connection.names && transaction.watches_any())
     transaction.refuse(": after WATCH, it cannot change the names of the connection");
+  const node::Database database = transaction.database.value_or(connection.database);
+  if (database != connection.database && transaction.watches_any())
+    transaction.refuse(": after WATCH, it must end in the database in which it began");
   if (!transaction.refusal.empty()) {
     return answer_error("EXECABORT Transaction discarded" + transaction.refusal, action);
   }
   if (transaction.names) connection.names = *std::move(transaction.names);
+  connection.database = database;
   action.kind = Action::Kind::kTransaction;
   action.exec = {std::move(transaction.answers), std::move(transaction.questions),
                  transaction.take_request()};
@@ -108,12 +116,13 @@ void watch(const Arguments& arguments, Connection& connection, Action& action) {
   }
   for (size_t i = 1; i < arguments.size() && transaction.refusal == Transaction::kUnreadWords;
        ++i) {
-    if (arguments[i] == transaction.unread) transaction.refusal.clear();  // a new try
+    if (connection.stored_key(arguments[i]) == transaction.unread)
+      transaction.refusal.clear();  // a new try
   }
   std::vector<size_t> keys;
   for (size_t i = 1; i < arguments.size(); ++i) {
-    if (transaction.add_key(arguments[i]) != nullptr && !transaction.watches(arguments[i]))
-      keys.push_back(i);
+    const std::string key = connection.stored_key(arguments[i]);
+    if (transaction.add_key(key) != nullptr && !transaction.watches(key)) keys.push_back(i);
   }
   if (keys.empty() || !transaction.refusal.empty()) return answer_ok(connection, action);
   action.kind = Action::Kind::kMultiKey;

@@ -71,11 +71,11 @@ pb::AtomicStep& request_step(const CommandKeys& keys, std::string words, bool is
   action.rendering = Rendering::kReply;
   if (is_read_only) level = {};
   if (keys.only) {
-    action.request = node::AtomicRequest{std::string(*keys.only), {}, level};
+    action.request = node::AtomicRequest{connection.stored_key(*keys.only), {}, level};
   } else {
     node::TransactionRequest transaction{.keys = {}, .command = {}, .level = level};
     for (const std::string_view key : keys.others)
-      transaction.keys.push_back({std::string(key), !action.step.replaces});
+      transaction.keys.push_back({connection.stored_key(key), !action.step.replaces});
     action.request = std::move(transaction);
   }
   pb::AtomicStep& step = add_call_step(*node::command_of(action.request), caller_of(connection),
@@ -90,11 +90,11 @@ pb::AtomicStep& request_step(const CommandKeys& keys, std::string words, bool is
   return step;
 }
 
-void request_blind_set(std::string_view key, const node::Outlook& outlook, node::Level level,
+void request_blind_set(std::string key, const node::Outlook& outlook, node::Level level,
                        Action& action) {
   action.kind = Action::Kind::kRequest;
   action.rendering = Rendering::kOk;
-  action.request = node::PutRequest{.key = std::string(key),
+  action.request = node::PutRequest{.key = std::move(key),
                                     .value = std::string(outlook.value),
                                     .expires_in_ms = outlook.expires_in_ms,
                                     .expires_at_ms = outlook.expires_at_ms,
@@ -105,7 +105,7 @@ void request_blind_set(std::string_view key, const node::Outlook& outlook, node:
 void request_read(const Command& command, const Arguments& arguments, std::string_view key,
                   Connection& connection, Action& action) {
   const auto wanted = command.name == "TYPE" ? node::ValueKind::kAny : node::ValueKind::kPlain;
-  request_get(key, connection.read_level, Rendering::kCall, action, wanted);
+  request_get(key, connection.read_level, Rendering::kCall, connection, action, wanted);
   action.call = {.command = command.value,
                  .words = node::pack_words(arguments),
                  .caller = {.protocol = connection.protocol, .random = next_seed(connection)}};
@@ -131,7 +131,7 @@ void request_command(const Command& command, const Arguments& arguments, node::L
   if (!keys || !check_value(outlook.value, action, outlook.compared_bytes)) return;
   if (!outlook.error.empty()) return answer_error(outlook.error, action);
   if (is_alone && outlook.is_blind_set)
-    return request_blind_set(arguments[1], outlook, write_level, action);
+    return request_blind_set(connection.stored_key(arguments[1]), outlook, write_level, action);
   if (value_bytes > 0 && !check_words(arguments, arguments[1].size() + kOptionsBytesMax, action))
     return;
 

@@ -41,12 +41,14 @@ def encode(words):
 class Connection:
     """Words are strings of Latin-1, so that each character is one byte."""
 
-    def __init__(self, port, protocol=2):
+    def __init__(self, port, protocol=2, database=0):
         self.socket = socket.create_connection(("127.0.0.1", port), timeout=20)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.stream = self.socket.makefile("rb")
         if protocol == 3 and self.ask("HELLO", "3").kind != "%":
             raise ConnectionError("HELLO 3 was not answered with a map")
+        if database and self.ask("SELECT", str(database)).is_error():
+            raise ConnectionError(f"there is no database {database}")
 
     def close(self):
         self.stream.close()

@@ -12,7 +12,7 @@ from connection import Connection
 EXEMPT = {
     "ACL", "AUTH", "CLIENT", "ECHO", "HELLO", "PING", "QUIT", "RESET", "SELECT",
     "CLUSTER", "READONLY", "READWRITE",
-    "COMMAND", "CONFIG", "DBSIZE", "FLUSHALL", "FLUSHDB", "INFO", "MEMORY", "TIME",
+    "COMMAND", "CONFIG", "DBSIZE", "FLUSHALL", "FLUSHDB", "INFO", "MEMORY", "MOVE", "TIME",
     "PSUBSCRIBE", "PUBLISH", "PUBSUB", "PUNSUBSCRIBE", "SPUBLISH", "SSUBSCRIBE", "SUBSCRIBE", "SUNSUBSCRIBE", "UNSUBSCRIBE",
 }
 MANUAL = Path(__file__).resolve().parents[3] / "docs" / "COMMANDS.md"

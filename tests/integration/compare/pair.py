@@ -15,10 +15,10 @@ class Difference(Exception):
 class Pair:
     """A session is a number: a connection to each server, that to torc at the daemon of that number."""
 
-    def __init__(self, redis_port, torc_ports, protocol, keys=()):
+    def __init__(self, redis_port, torc_ports, protocol, keys=(), database=0):
         # At least two, so that one can change what the other watches.
         ports = torc_ports if len(torc_ports) > 1 else torc_ports * 2
-        self.sessions = [(Connection(redis_port, protocol), Connection(port, protocol)) for port in ports]
+        self.sessions = [(Connection(redis_port, protocol, database), Connection(port, protocol, database)) for port in ports]
         self.keys = keys
         self.history = []
 

@@ -26,9 +26,10 @@ def protocol_of(number):
 def run(number, commands, redis_port, torc_ports):
     """Returns how many commands were compared, or raises the first Difference."""
     random, prefix = Random(number), f"s{number}:"
-    with closing(Connection(redis_port)) as redis:
+    database = 0 if number % 3 else number % 16
+    with closing(Connection(redis_port, database=database)) as redis:
         generator = Generator(random, prefix, redis)
-        with closing(Pair(redis_port, torc_ports, protocol_of(number), generator.keys)) as pair:
+        with closing(Pair(redis_port, torc_ports, protocol_of(number), generator.keys, database)) as pair:
             Seed(random, prefix, redis, generator, pair).run(commands)
             return len(pair.history)
 

@@ -34,7 +34,10 @@ class Run {
       : step_(step),
         keyspace_(keyspace),
         words_(step.value()),
-        caller_{.may_read = !step.denies_read(), .random = step.seed(), .step = &step},
+        caller_{.may_read = !step.denies_read(),
+                .random = step.seed(),
+                .step = &step,
+                .database = Caller::of(step).database},
         published_(keyspace.publications.size()),
         sandbox_(snapshot, keyspace.work, keyspace.is_hurried ? kQuickWorkMax : kWorkMax,
                  &caller_.random, this) {}
@@ -221,6 +224,8 @@ class Run {
 
   std::string run_command(const Arguments& arguments) {
     const ValueCommand* const command = find_value_command(arguments[0]);
+    if (command == nullptr && arguments.size() == 2 && equals_word(arguments[0], "SELECT"))
+      return select(arguments);
     if (command == nullptr) return "ERR Unknown Redis command called from script";
     if (!command->takes(arguments.size()))
       return "ERR Wrong number of args calling Redis command from script";
@@ -232,6 +237,16 @@ class Run {
         keyspace_.work += key.state.value ? key.state.value->size() / kBytesPerWork : 0;
     }
     return run_call(*command, arguments, caller_, keyspace_, answer_);
+  }
+
+  // For the rest of this script.
+  std::string select(const Arguments& arguments) {
+    Call chosen(arguments, caller_, keyspace_, answer_);
+    const Database database = chosen.database_at(1);
+    if (chosen.failed()) return chosen.take_error();
+    caller_.database = database;
+    chosen.reply.simple("OK");
+    return {};
   }
 
   std::string objection_to(const ValueCommand& command, const Arguments& arguments) {
@@ -248,8 +263,8 @@ class Run {
     if (command.publishes() && step_.denies_channels() && !is_declared(arguments[1]))
       return "NOPERM this user's scripts may publish only to channels that stand in KEYS";
     for (const size_t i : command.keys_in(arguments)) {
-      if (is_declared(arguments[i])) continue;
-      std::string error = reach_key(arguments[i], caller_, keyspace_);
+      if (caller_.database == step_.database() && is_declared(arguments[i])) continue;
+      std::string error = reach_key(caller_.database, arguments[i], caller_, keyspace_);
       if (!error.empty()) return error;
     }
     return {};

@@ -39,6 +39,7 @@ void pfmerge(Call& call);
 
 // key_commands.cc
 void copy(Call& call);
+void move_key(Call& call);
 void del(Call& call);
 void exists(Call& call);
 void ttl(Call& call);

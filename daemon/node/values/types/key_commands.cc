@@ -13,6 +13,8 @@
 namespace torc::node::commands {
 namespace {
 
+constexpr const char* kSameKeys = "ERR source and destination objects are the same";
+
 struct SortOptions {
   int64_t offset = 0;
   int64_t count = -1;
@@ -85,19 +87,33 @@ void rename(Call& call) {
 
 void copy(Call& call) {
   bool replaces = false;
+  Database database = call.database();
   for (size_t i = 3; i < call.size(); ++i) {
     if (call.is(i, "REPLACE")) {
       replaces = true;
-    } else if (!call.is_option(i, "DB")) {
+    } else if (call.is_option(i, "DB")) {
+      database = call.database_at(++i);
+    } else {
       call.fail(kSyntaxError);
-    } else if (call.integer(++i) != 0) {
-      call.fail("ERR DB index is out of range");
     }
   }
-  if (call[1] == call[2]) call.fail("ERR source and destination objects are the same");
-  const bool copies = call.exists(1) && (replaces || !call.exists(2));
-  if (copies) call.put(2, StoredCollection::copy_of(call, 1));
+  if (call[1] == call[2] && database == call.database()) call.fail(kSameKeys);
+  Key& target = call.key_in(database, 2);
+  const bool copies = call.exists(1) && (replaces || !target.state.value);
+  if (copies) call.put(target, StoredCollection::copy_of(call, 1));
   call.reply.integer(copies ? 1 : 0);
+}
+
+void move_key(Call& call) {
+  const Database database = call.database_at(2);
+  if (database == call.database()) call.fail(kSameKeys);
+  Key& target = call.key_in(database, 1);
+  const bool moves = call.exists(1) && !target.state.value;
+  if (moves) {
+    call.put(target, StoredCollection::copy_of(call, 1));
+    call.put(1, {});
+  }
+  call.reply.integer(moves ? 1 : 0);
 }
 
 void memory(Call& call) {

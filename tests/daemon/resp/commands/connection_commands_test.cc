@@ -68,10 +68,10 @@ TEST_CASE("connection: TIME is seconds and the microseconds beyond them") {
   CHECK(talk.say({"TIME", "x"}).starts_with("-ERR wrong number of arguments"));
 }
 
-TEST_CASE("connection: only database 0 exists") {
+TEST_CASE("connection: there are sixteen databases") {
   Talk talk;
   CHECK(talk.say({"SELECT", "0"}) == "+OK\r\n");
-  CHECK(talk.say({"SELECT", "1"}) == "-ERR DB index is out of range: torc has only database 0\r\n");
+  CHECK(talk.say({"SELECT", "16"}) == "-ERR DB index is out of range\r\n");
   CHECK(talk.say({"SELECT", "x"}) == "-ERR value is not an integer or out of range\r\n");
 }
 
