@@ -50,12 +50,13 @@ bool is_too_large(const node::Reply& reply) {
   return error == node::kTooMuch || error == node::kTooMuchWork;
 }
 
-}  // namespace
-
+// Such a level promises no moment, and a transaction would need a majority.
 bool is_weak(node::Level level) {
   return level.kind == node::Level::kOne || level.kind == node::Level::kSloppy ||
          (level.kind == node::Level::kCount && level.count == 1);
 }
+
+}  // namespace
 
 void MultiKeyCommand::begin(Verb verb, const Arguments& arguments, const Connection& connection) {
   assert(verb != Verb::kWatch);

@@ -17,9 +17,6 @@ namespace torc::resp {
 
 struct Connection;
 
-// Such a level promises no moment, and a transaction would need a majority.
-bool is_weak(node::Level level);
-
 class MultiKeyCommand {
  public:
   enum class Verb : uint8_t { kGet, kExists, kSet, kDelete, kWatch };

@@ -4,7 +4,6 @@
 #include <string_view>
 #include <utility>
 
-#include "daemon/node/base/node_config.h"
 #include "daemon/node/values/numbers.h"
 #include "daemon/resp/commands.h"
 #include "daemon/resp/commands/handlers.h"
@@ -101,15 +100,9 @@ void mset(const Arguments& arguments, Connection& connection, Action& action) {
     return answer_error("ERR wrong number of arguments for 'mset' command", action);
   }
   if (!check_keys(arguments, 2, action)) return;
-  size_t bytes = 0;
   for (size_t i = 2; i < arguments.size(); i += 2) {
     if (!check_value(arguments[i], action)) return;
-    bytes += arguments[i - 1].size() + arguments[i].size() + 2;
   }
-  // It reads no value, so a small one cannot be too large, and its input need not be kept.
-  const bool has_two_keys = arguments.size() > 3 && arguments[1] != arguments[3];
-  if (has_two_keys && bytes <= node::kSmallBytesMax && !is_weak(connection.write_level))
-    return call(arguments, connection, action);
   request_keys(KeysVerb::kSet, arguments, connection, action);
 }
 

@@ -94,7 +94,7 @@ struct FakeNode : SessionEnv {
     return node::ReturnedReply{std::make_shared<node::Request>(request)};
   }
 
-  // Commands on several keys then go key by key, but for a small MSET.
+  // Commands on several keys then go key by key.
   void refuse_transactions(node::ErrorReply::Code code = node::ErrorReply::kTooBig) {
     transaction_error = {code, "no transaction"};
   }

@@ -100,11 +100,11 @@ TEST_CASE("several keys: the error of a later step is never inside the array") {
   }
 }
 
-TEST_CASE("several keys: the input of a small MSET is not kept") {
+TEST_CASE("several keys: a small MSET goes on in steps if what it replaces is too large") {
   Talk talk;
-  talk.session.on_bytes(on_keys("MSET", 10));
-  CHECK(node::is_one_of<node::TransactionRequest>(talk.node.running.at(0).request));
-  CHECK(talk.session.input_bytes() == 0);
+  talk.node.transaction_keys_max = 2;
+  CHECK(talk.say(on_keys("MSET", 4)) == "+OK\r\n");
+  CHECK(talk.node.transaction_keys == Sizes{4, 2, 2});
 }
 
 TEST_CASE("several keys: WATCH reads them together, and nothing behind it runs before") {

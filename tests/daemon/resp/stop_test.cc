@@ -25,8 +25,7 @@ TEST_CASE("stop: a command with several keys is not left half done") {
   SUBCASE("key by key") {
     talk.weaken();
   }
-  const std::string large(20'000, 'v');  // behind a small MSET, the next command has begun
-  talk.session.on_bytes(command({"MSET", "a", "1", "b", "2", "c", large}) + "SET d 4\r\n");
+  talk.session.on_bytes(command({"MSET", "a", "1", "b", "2", "c", "3"}) + "SET d 4\r\n");
   talk.session.stop();
   talk.answer_all();
   CHECK(talk.take() == "+OK\r\n");
