@@ -6,6 +6,7 @@
 #include <span>
 #include <utility>
 
+#include "storage/causal.h"
 #include "storage/key_codec.h"
 #include "storage/reconcile.h"
 #include "storage/record.h"
@@ -39,6 +40,21 @@ Result<RecordView> parse_stored(const std::optional<std::string>& value) {
 // Siblings are never left out.
 size_t left_out_of(const std::string& stored, const RecordView& record, const ReadRecord& read) {
   return stored.size() > read.record_bytes_max ? record.value.size() : 0;
+}
+
+// Whether only a write with a majority can tell what is to become of the key.
+bool keeps_out(const RecordView& stored, const RecordView& weak, uint64_t now_ms) {
+  if (!stored.lock.empty()) return true;
+  if (!weak.is_only_log()) return !stored.causal.empty();
+  return stored.is_live(now_ms) && !stored.has_siblings();
+}
+
+bool is_beyond_limits(const CausalValue& value, size_t encoded_bytes) {
+  const std::vector<CausalValue::Sibling> siblings = value.current();
+  size_t bytes = 0;
+  for (const CausalValue::Sibling& sibling : siblings) bytes += sibling.value.size();
+  return siblings.size() > kSiblingsMax || bytes > kSiblingBytesMax ||
+         value.log.updates.size() > kUpdatesMax || encoded_bytes > 4 * kSiblingBytesMax;
 }
 
 Status bad_partition(uint32_t partition) {
@@ -120,7 +136,7 @@ void Batch::prepare(const MergeRecord& merge, Slot& slot) {
   // A deletion counts the bytes that it frees.
   const bool is_blind = merge.origin == Origin::kClient ||
                         (merge.origin == Origin::kWeak && !overview_->typed.may_hold(engine_key));
-  if (is_first && is_blind && !record->tombstone && !record->old &&
+  if (is_first && is_blind && !record->tombstone && !record->old && record->causal.empty() &&
       record->version.hlc > overview_->bounds.of(merge.partition)) {
     slot.is_wanted = false;
   }
@@ -262,7 +278,7 @@ Result<MergeRecordResult> Batch::run_one(MergeRecord& request) {
     return std::unexpected(Status(StatusCode::kInvalidArgument, "an empty record to merge"));
   }
 
-  if (request.origin == Origin::kWeak && (stored->has_siblings() || !stored->lock.empty()))
+  if (request.origin == Origin::kWeak && keeps_out(*stored, *incoming, request.now_ms))
     return MergeRecordResult{.is_typed = true};
 
   std::string siblings;
@@ -274,6 +290,14 @@ Result<MergeRecordResult> Batch::run_one(MergeRecord& request) {
   MergeRecordResult result{.stored = joined.version,
                            .existed = incoming->tombstone && stored->is_live(request.now_ms)};
   if (is_unchanged) return result;
+  if (request.origin == Origin::kWeak && incoming->is_only_log()) {
+    constexpr size_t kUpdatesPerTrim = 32;
+    const CausalValue causal = *CausalValue::parse(joined.causal);
+    result.is_typed = is_beyond_limits(causal, joined.causal.size());
+    result.has_long_log = result.is_typed || causal.log.updates.size() % kUpdatesPerTrim == 0;
+    if (result.has_long_log) result.key = request.key;
+    if (result.is_typed) return result;
+  }
   if (stored->version.hlc > request.returns_above) {
     result.replaced = **slot.value;
     result.key = request.key;

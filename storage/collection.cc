@@ -57,6 +57,7 @@ std::vector<std::string> arguments_of(ValueType type, std::span<const tree::Entr
 }  // namespace
 
 std::string_view name_of(ValueType type) {
+  if (type == ValueType::kCausal) return "causal";
   return kTypeNames.at(std::to_underlying(type));
 }
 

@@ -4,6 +4,7 @@
 #include <cassert>
 #include <tuple>
 
+#include "storage/causal.h"
 #include "storage/fixed_bytes.h"
 #include "storage/key_codec.h"
 #include "storage/record.pb.h"
@@ -12,6 +13,11 @@ namespace torc::storage {
 namespace {
 
 constexpr std::string_view kOldDecisionWord = "slot";
+
+// Of the record before. With kWasCausal its value stands behind its CausalValue, and that behind
+// its length (4). The log of updates is the intent's own, so that it is joined like any other.
+constexpr uint8_t kWasTombstone = 1;
+constexpr uint8_t kWasCausal = 2;
 
 RecordView resolved_old(std::string_view key, RecordView record, std::string_view decision,
                         std::string& bytes) {
@@ -37,20 +43,27 @@ std::string encode_intent(const RecordView& before, const RecordView& after,
                           std::string_view decision_key) {
   assert(decision_key.size() <= UINT8_MAX && !before.is_shed);
   constexpr size_t kFixedBytes = 15;
+  std::string causal;
+  if (!before.causal.empty()) {
+    const std::string siblings = with_log(before.causal, {});
+    append_fixed(causal, static_cast<uint32_t>(siblings.size()));
+    causal.append(siblings);
+  }
   std::string lock;
   lock.reserve(kFixedBytes + decision_key.size() + before.log.size());
   append_fixed(lock, static_cast<uint8_t>(decision_key.size()));
   lock.append(decision_key);
-  append_fixed(lock, static_cast<uint8_t>(before.tombstone));
+  append_fixed(lock, static_cast<uint8_t>((before.tombstone ? kWasTombstone : 0) |
+                                          (causal.empty() ? 0 : kWasCausal)));
   append_fixed(lock, before.type);
   append_fixed(lock, before.expiry_ms);
-  append_fixed(lock, static_cast<uint32_t>(before.value.size()));
+  append_fixed(lock, static_cast<uint32_t>(causal.size() + before.value.size()));
   lock.append(before.log);
   RecordView intent = after;
   intent.version.node = {};
   intent.lock = lock;
-  std::string encoded = encode(intent, before.value.size());
-  encoded.append(before.value);
+  std::string encoded = encode(intent, causal.size() + before.value.size());
+  encoded.append(causal).append(before.value);
   return encoded;
 }
 
@@ -68,14 +81,22 @@ RecordView resolved(std::string_view key, const RecordView& intent,
   if (intent.old) return resolved_old(key, intent, decision.value_or(""), bytes);
   FixedReader reader(intent.lock);
   reader.take(reader.take<uint8_t>());
-  RecordView before{.version = intent.version, .tombstone = reader.take<uint8_t>() != 0};
+  const auto flags = reader.take<uint8_t>();
+  RecordView before{.version = intent.version, .tombstone = (flags & kWasTombstone) != 0};
   before.type = reader.take<ValueType>();
   before.expiry_ms = reader.take<uint64_t>();
   const size_t border =
       intent.value.size() - std::min<size_t>(reader.take<uint32_t>(), intent.value.size());
   before.value = intent.value.substr(border);
   before.log = reader.rest();
-  if (!decision) return before;
+  if (!decision) {
+    FixedReader kept(before.value);
+    if ((flags & kWasCausal) != 0) before.causal = kept.take(kept.take<uint32_t>());
+    before.value = kept.rest();
+    if (!intent.causal.empty() && CausalValue::parse(before.causal))
+      before.causal = bytes = with_log(before.causal, log_of(intent.causal));
+    return before;
+  }
   RecordView after = intent;
   after.value = intent.value.substr(0, border);
   after.lock = {};

@@ -9,7 +9,9 @@ namespace torc::storage {
 
 bool LargeHeads::Head::is_enough_for(const RecordView& incoming) const {
   // Then one of the two wins whole.
-  return !incoming.old && incoming.version != RecordView::parse(record)->version;
+  const RecordView stored = *RecordView::parse(record);
+  return !incoming.old && incoming.version != stored.version && log_of(incoming.causal).empty() &&
+         log_of(stored.causal).empty();
 }
 
 const LargeHeads::Head* LargeHeads::find(const std::string& engine_key) const {
@@ -23,7 +25,7 @@ void LargeHeads::note(const std::string& engine_key, const std::string& stored) 
   auto record = RecordView::parse(stored);
   if (!record) return;
   CausalValue causal = *CausalValue::parse(record->causal);
-  for (CausalValue::Sibling& sibling : causal.siblings) sibling.value.clear();
+  causal.drop_bytes();
   const std::string versions = causal.encode();
   record->causal = versions;
   record->value = {};

@@ -29,7 +29,8 @@ struct OldForm {
   bool operator==(const OldForm&) const = default;
 };
 
-// Of the tombstone that carried the claim of an absent key. It loses to every write.
+// Of the tombstone that carried the claim of an absent key, or carries only a log of updates. It
+// loses to every write.
 constexpr Version kNeverWritten{1, {}};
 
 }  // namespace torc::storage

@@ -15,7 +15,7 @@ std::string encode_outline(RecordView record) {
   record.is_shed = false;  // the same record, whichever owners still have the bytes
   if (record.causal.empty()) return encode(record);
   auto causal = CausalValue::parse(record.causal);
-  for (CausalValue::Sibling& sibling : causal->siblings) sibling.value.clear();
+  causal->drop_bytes();
   const std::string outline = causal->encode();
   record.causal = outline;
   return encode(record);

@@ -15,15 +15,15 @@ namespace torc::storage {
 // greater bytes win, so that the join stays deterministic.
 bool precedes(const RecordView& a, const RecordView& b);
 
-// The winner, whole; but see old_record.h. Views into the arguments' bytes, or into `siblings`,
-// which the arguments may be views into as well.
+// The winner, with both logs of updates (causal.h); see old_record.h, too. Views into the
+// arguments' bytes, or into `siblings`, which the arguments may be views into as well.
 RecordView join(const RecordView& a, const RecordView& b, std::string& siblings);
 // The same for encoded records. kCorruption: they differ, and one is malformed.
 Status join_into(std::string& joined, std::string_view other);
 
 // The greatest HLC among the versions that a record holds or speaks of.
 uint64_t newest_hlc(const RecordView& record);
-// Of the oldest value: a causal key of an older format may have several.
+// Of the oldest value: a causal key may have several.
 uint64_t oldest_hlc(const RecordView& record);
 
 }  // namespace torc::storage

@@ -33,13 +33,12 @@ const char* nonsense_in(const RecordView& record) {
   if (!record.version) return "no version";
   if (record.type > ValueType::kStream) return "no known type";
   if (record.tombstone && ((!record.value.empty() && record.lock.empty()) ||
-                           record.expiry_ms != 0 || record.is_shed ||
+                           (record.expiry_ms != 0 && record.causal.empty()) || record.is_shed ||
                            record.type != ValueType::kString)) {
     return "a tombstone with a value";
   }
   if (record.is_shed && !record.value.empty()) return "shed, but with its bytes";
-  if (!record.causal.empty() && (!record.tombstone || !CausalValue::parse(record.causal)))
-    return "malformed siblings";
+  if (!record.causal.empty() && !CausalValue::parse(record.causal)) return "malformed siblings";
   return nullptr;
 }
 
@@ -58,11 +57,13 @@ bool RecordView::operator==(const RecordView& other) const {
 }
 
 bool RecordView::has_siblings() const {
-  return !causal.empty() && !CausalValue::parse(causal)->siblings.empty();
+  return !causal.empty() && !CausalValue::parse(causal)->current().empty();
 }
 
 uint64_t RecordView::expires_at() const {
-  return expiry_ms != 0 && lock.empty() && !has_siblings() ? expiry_ms : 0;
+  if (expiry_ms == 0 || !lock.empty()) return 0;
+  if (!tombstone) return has_siblings() ? 0 : expiry_ms;
+  return has_siblings() && !CausalValue::parse(causal)->has_logged_value() ? expiry_ms : 0;
 }
 
 bool RecordView::is_live(uint64_t now_ms) const {

@@ -14,8 +14,13 @@
 
 namespace torc::storage {
 
-// What the bytes of a value are. All but strings are collections (collection.h).
-enum class ValueType : uint8_t { kString, kHash, kList, kSet, kSortedSet, kStream };
+// What the bytes of a value are. All but strings are collections (collection.h). No record has the
+// type kCausal: commands see a key with siblings so.
+enum class ValueType : uint8_t { kString, kHash, kList, kSet, kSortedSet, kStream, kCausal };
+
+constexpr bool is_collection(ValueType type) {
+  return type != ValueType::kString && type != ValueType::kCausal;
+}
 
 // The bytes it was parsed from must outlive it.
 struct RecordView {
@@ -23,7 +28,7 @@ struct RecordView {
   bool tombstone = false;       // no plain value; a causal key may still live, which is_key() tells
   std::string_view value = {};  // empty for a tombstone that is no intent
   uint64_t expiry_ms = 0;       // since the Unix epoch; 0: never
-  std::string_view causal = {};  // an encoded CausalValue (causal.h), beside a tombstone
+  std::string_view causal = {};  // an encoded CausalValue (causal.h); siblings hide a plain value
   std::string_view log = {};     // the writes that it descends from; means nothing to storage
   // The value had expired, and its bytes were dropped (garbage.h). It is never live.
   bool is_shed = false;
@@ -34,6 +39,8 @@ struct RecordView {
 
   // A causal key that lives.
   bool has_siblings() const;
+  // It holds only a log of updates (causal.h): no majority has written the key.
+  bool is_only_log() const { return version == kNeverWritten && !old; }
   // When the value expires, in ms since the Unix epoch; 0 when it never does, or there is none.
   uint64_t expires_at() const;
   // Whether a reader at time `now_ms` sees the value: written, not deleted, not expired.

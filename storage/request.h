@@ -96,10 +96,11 @@ struct MergeRecordResult {
   // The version stored afterwards. Newer than the request's version: the request has lost.
   Version stored{};
   bool existed = false;    // of a weak deletion: the key had a live value before
-  bool is_typed = false;   // a weak write met siblings or a lock, and was not stored
+  bool is_typed = false;   // a weak write met another kind, a lock or a limit, and was not stored
   bool refused = false;    // must_be_held, and it was not; nothing was stored
   std::string replaced{};  // see returns_above
-  std::string key{};       // of that
+  std::string key{};       // with that, or with the next
+  bool has_long_log = false;  // of updates (causal.h): it is time to shorten it
 };
 
 // Many merges. Those behind too many large stored records get kBusy.

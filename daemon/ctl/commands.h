@@ -56,9 +56,11 @@ Outcome check(Client& client, bool json);
 // key_commands.cc
 Outcome owners(Client& client, const std::string& key, const Display& display);
 // Without `json`, prints the value's bytes unchanged, and a line end on a terminal only.
-Outcome get(Client& client, const std::string& key, bool json);
+// An empty level is the default one. Of a causal key it prints the context and all values.
+Outcome get(Client& client, const std::string& key, const std::string& level, bool json);
 // The value "-" means standard input.
-Outcome put(Client& client, const std::string& key, const std::string& value, bool json);
+Outcome put(Client& client, const std::string& key, const std::string& value,
+            const std::string& level, bool json);
 Outcome del(Client& client, const std::string& key, bool json);
 
 // transfer_commands.cc: all keys of a Keyspace as commands on standard output, which `import` and

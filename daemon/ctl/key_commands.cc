@@ -23,6 +23,8 @@ using Json = nlohmann::json;
 // One byte more than the cluster accepts, so that the cluster refuses a longer value.
 constexpr size_t kInputBytesMax = 16 * 1024 * 1024 + 1;
 
+constexpr const char* kNoSuchKey = "(nil): no such key";
+
 // JSON holds UTF-8 only; other bytes go into FIELD_base64.
 void set_bytes(Json& object, const std::string& field, std::string_view bytes) {
   if (utf8::is_valid(bytes)) {
@@ -100,6 +102,24 @@ std::string owner_table(const Json& rows, const Json& members, bool has_ids) {
   return table.to_string();
 }
 
+Outcome get_siblings(Client& client, const std::string& key, const std::string& level, bool json) {
+  auto reply = client.ask({"TORC.GETV", key, "LEVEL", level.empty() ? "quorum" : level});
+  if (!reply) return std::unexpected(reply.error());
+  if ((*reply)->type != REDIS_REPLY_ARRAY || (*reply)->elements == 0) return strange("TORC.GETV");
+  if ((*reply)->elements == 1) return std::unexpected(kNoSuchKey);
+  const std::string context(text_of(*(*reply)->element[0]));
+  Json out = {{"context", context}, {"siblings", Json::array()}};
+  set_bytes(out, "key", key);
+  std::string text = "context " + context + "\n";
+  for (size_t i = 1; i < (*reply)->elements; ++i) {
+    const std::string_view value = text_of(*(*reply)->element[i]);
+    set_bytes(out["siblings"].emplace_back(), "value", value);
+    text.append(std::to_string(i) + ") ").append(value).append("\n");
+  }
+  json ? print_json(out) : print(text);
+  return {};
+}
+
 }  // namespace
 
 Outcome owners(Client& client, const std::string& key, const Display& display) {
@@ -132,10 +152,13 @@ Outcome owners(Client& client, const std::string& key, const Display& display) {
   return {};
 }
 
-Outcome get(Client& client, const std::string& key, bool json) {
-  auto reply = client.ask({"GET", key});
+Outcome get(Client& client, const std::string& key, const std::string& level, bool json) {
+  auto reply =
+      level.empty() ? client.ask({"GET", key}) : client.ask({"TORC.GET", key, "LEVEL", level});
+  if (!reply && reply.error().starts_with("WRONGTYPE the key is causal"))
+    return get_siblings(client, key, level, json);
   if (!reply) return std::unexpected(reply.error());
-  if ((*reply)->type == REDIS_REPLY_NIL) return std::unexpected("(nil): no such key");
+  if ((*reply)->type == REDIS_REPLY_NIL) return std::unexpected(kNoSuchKey);
   if ((*reply)->type != REDIS_REPLY_STRING) return strange("GET");
   const std::string_view value = text_of(**reply);
   if (json) {
@@ -150,15 +173,18 @@ Outcome get(Client& client, const std::string& key, bool json) {
   return {};
 }
 
-Outcome put(Client& client, const std::string& key, const std::string& value, bool json) {
+Outcome put(Client& client, const std::string& key, const std::string& value,
+            const std::string& level, bool json) {
   std::optional<std::string> input;
   if (value == "-") {
     input = read_input();
     if (!input) return std::unexpected("standard input cannot be read");
   }
-  auto reply = client.run({"SET", key, input ? *input : value});
+  const std::string& bytes = input ? *input : value;
+  auto reply = level.empty() ? client.run({"SET", key, bytes})
+                             : client.run({"TORC.SET", key, bytes, "LEVEL", level});
   if (!reply) return std::unexpected(reply.error());
-  json ? print_json({{"ok", true}}) : print("OK\n");
+  json ? print_json({{"ok", true}}) : print(std::string(text_of(**reply)) + "\n");
   return {};
 }
 

@@ -142,9 +142,8 @@ MultiKeyCommand::Part MultiKeyCommand::next_single(const Arguments& arguments,
   const size_t i = singles_[next_single_++];
   const std::string_view key = arguments[i];
   if (verb_ != Verb::kSet && verb_ != Verb::kDelete) {
-    const auto wanted = verb_ == Verb::kGet ? node::ValueKind::kPlain : node::ValueKind::kAny;
-    return {node::GetRequest{connection.stored_key(key), level_, wanted}, part_rendering(),
-            key.size()};
+    return {node::GetRequest{connection.stored_key(key), level_, node::ValueKind::kAny},
+            part_rendering(), key.size()};
   }
   node::PutRequest put;
   put.key = connection.stored_key(key);

@@ -51,7 +51,7 @@ void render_value(node::GetReply& reply, ReplyWriter& writer) {
   }
 }
 
-bool is_collection(const node::GetReply& read) {
+bool is_other_type(const node::GetReply& read) {
   return read.found && read.type != node::ValueType::kString;
 }
 
@@ -79,11 +79,11 @@ void render(Rendering rendering, node::Reply& reply, ReplyWriter writer) {
     }
     case Rendering::kValue: {
       auto& read = std::get<node::GetReply>(reply);
-      return is_collection(read) ? writer.error(node::kWrongType) : render_value(read, writer);
+      return is_other_type(read) ? writer.error(node::kWrongType) : render_value(read, writer);
     }
     case Rendering::kValueAndExpiry: {
       auto& read = std::get<node::GetReply>(reply);
-      if (is_collection(read)) return writer.error(node::kWrongType);
+      if (is_other_type(read)) return writer.error(node::kWrongType);
       writer.array(2);
       render_value(read, writer);
       return writer.integer(!read.found ? -2 : read.expires_at_ms == 0 ? -1 : read.expires_at_ms);
@@ -146,7 +146,6 @@ void render(Rendering rendering, node::Reply& reply, ReplyWriter writer) {
 void render_call(ReadCall call, node::Reply& reply, ReplyWriter writer) {
   if (const auto* error = std::get_if<node::ErrorReply>(&reply)) return writer.error(*error);
   auto& read = std::get<node::GetReply>(reply);
-  if (read.found && read.causal) return writer.simple("causal");  // only TYPE takes such a key
   node::Key key;
   if (read.found) {
     key.state = {.value = std::move(read.record.erase(0, read.value_offset)),
@@ -206,7 +205,7 @@ void Gather::take(Rendering part, node::Reply& reply, std::string& out, Protocol
       ++values_taken_;
       ReplyWriter writer(is_streaming() ? out : values_, protocol);
       auto& read = std::get<node::GetReply>(reply);
-      return is_collection(read) ? writer.null() : render_value(read, writer);
+      return is_other_type(read) ? writer.null() : render_value(read, writer);
     }
     case Rendering::kPartFound:
     case Rendering::kPartExisted:

@@ -41,6 +41,8 @@ struct CausalStory : Story {
 };
 
 inline bool is_wrong_type(const std::optional<node::Reply>& reply) {
+  if (const auto* atomic = reply ? std::get_if<node::AtomicReply>(&*reply) : nullptr)
+    return atomic->outcome.steps(0).error().starts_with("WRONGTYPE");
   const auto* error = reply ? std::get_if<node::ErrorReply>(&*reply) : nullptr;
   return error != nullptr && error->code == node::ErrorReply::kWrongType;
 }

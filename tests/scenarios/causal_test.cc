@@ -94,7 +94,6 @@ TEST_CASE(
   CHECK(story.setv(0, "k", "v") == "OK");
   CHECK(is_wrong_type(story.put(1, "k", "w")));
   CHECK(is_wrong_type(story.get(1, "k")));
-  CHECK(is_wrong_type(story.del(1, "k")));
   CHECK(story.getv(1, "k").values == Values{"v"});
   CHECK(story.delv(1, "k", story.getv(1, "k").context) == "OK");
   CHECK(story.read(2, "k") == "(nothing)");

@@ -75,7 +75,9 @@ TEST_CASE("large transactions: one that fails takes none of those with it that w
   story.call(0, node::CausalPutRequest{"causal", {"v"}, ""});
   std::optional<bool> first;
   std::optional<bool> second;
-  story.submit(0, set_all({"a", "causal"}, "1"), [&](auto* reply) { first = is_served(reply); });
+  story.submit(0, set_all({"a", "causal"}, "1"), [&](const node::Reply* reply) {
+    first = std::get<node::AtomicReply>(*reply).outcome.steps(0).error().empty();
+  });
   story.submit(0, set_all({"a", "b"}, "2"), [&](auto* reply) { second = is_served(reply); });
   story.run_for(seconds(1));
   CHECK(first == false);

@@ -20,10 +20,16 @@ class CausalHistory {
   // `seen`. One that is never ended has an unknown outcome. REQUIRES: `value` was never written.
   Id begin_write(const std::string& key, const std::string& value, std::vector<std::string> seen);
   void acknowledge(Id write) { writes_[write].acknowledged_at = ++events_; }
+  // It was acknowledged below a majority, and counts as acknowledged from heal() on.
+  void acknowledge_weakly(Id write) { weak_.push_back(write); }
+  void heal() {
+    for (const Id write : weak_) acknowledge(write);
+    weak_.clear();
+  }
   // It was refused in words that say it never takes effect.
   void refuse(Id write) { writes_[write].refused = true; }
 
-  // The moment before a read, for read().
+  // The moment before a read, for read(). A read below a majority counts as begun at 0.
   uint64_t begin_read() { return ++events_; }
   void read(const std::string& key, uint64_t began_at, const std::vector<std::string>& values);
 
@@ -41,6 +47,7 @@ class CausalHistory {
   void fail(const std::string& key, const std::string& value, const char* what);
 
   std::vector<Write> writes_;
+  std::vector<Id> weak_;
   std::map<std::string, std::vector<Id>> by_key_;
   uint64_t events_ = 0;
   std::string violation_;

@@ -16,7 +16,14 @@ void CausalWorkload::start() {
   for (size_t client = 0; client < clients_.size(); ++client) think(client);
 }
 
+std::vector<std::string> CausalWorkload::keys() const {
+  std::vector<std::string> all;
+  for (size_t key = 0; key < kKeys && !clients_.empty(); ++key) all.push_back(cart_of(key));
+  return all;
+}
+
 void CausalWorkload::read_all(size_t i) {
+  history_.heal();
   for (size_t key = 0; key < kKeys && !clients_.empty(); ++key) read(i, key, kNoClient);
 }
 
@@ -40,8 +47,10 @@ void CausalWorkload::act(size_t client) {
 void CausalWorkload::read(size_t i, size_t key, size_t client) {
   ++running_;
   node::GetRequest request{cart_of(key), {}, node::ValueKind::kCausal};
+  const bool is_weak = client != kNoClient && key >= kFirstWeakKey && random_.coin();
+  if (is_weak) request.level.kind = node::Level::kOne;
   const auto hear = [this, key, client,
-                     began_at = history_.begin_read()](const node::Reply* reply) {
+                     began_at = is_weak ? 0 : history_.begin_read()](const node::Reply* reply) {
     --running_;
     const auto* got = reply == nullptr ? nullptr : std::get_if<node::CausalReply>(reply);
     if (got == nullptr) {
@@ -71,6 +80,8 @@ void CausalWorkload::write(size_t i, size_t key, size_t client) {
   node::CausalPutRequest request{
       .key = cart_of(key), .values = {}, .context = is_blind ? "" : known.context};
   const auto seen = is_blind ? std::vector<std::string>() : known.values;
+  const bool is_weak = key >= kFirstWeakKey && random_.chance(700'000);
+  if (is_weak) request.level.kind = random_.coin() ? node::Level::kOne : node::Level::kSloppy;
   std::vector<CausalHistory::Id> ids;
   if (random_.chance(150'000)) {
     ids.push_back(history_.begin_write(request.key, "", seen));
@@ -81,18 +92,18 @@ void CausalWorkload::write(size_t i, size_t key, size_t client) {
     } while (random_.chance(100'000));
   }
   ++running_;
-  cluster_.submit(i, std::move(request), [this, ids, client](const node::Reply* reply) {
+  cluster_.submit(i, std::move(request), [this, ids, client, is_weak](const node::Reply* reply) {
     --running_;
-    for (const CausalHistory::Id id : ids) hear_write(id, reply);
+    for (const CausalHistory::Id id : ids) hear_write(id, is_weak, reply);
     think(client);
   });
 }
 
-void CausalWorkload::hear_write(CausalHistory::Id id, const node::Reply* reply) {
+void CausalWorkload::hear_write(CausalHistory::Id id, bool is_weak, const node::Reply* reply) {
   if (reply == nullptr) return;
   if (std::holds_alternative<node::PutReply>(*reply)) {
     ++writes_;
-    return history_.acknowledge(id);
+    return is_weak ? history_.acknowledge_weakly(id) : history_.acknowledge(id);
   }
   ++refused_;
   const auto* error = std::get_if<node::ErrorReply>(reply);

@@ -1,7 +1,7 @@
 // CausalWorkload: clients of causal keys, beside those of plain ones. Each reads a key through a
 // random node, and then mostly writes a value of its own with the context of this or an earlier
-// read, or of none, or deletes what it saw. Results go to a CausalHistory. Driven by the cluster's
-// event queue.
+// read, or of none, or deletes what it saw. Some keys are also used below a majority. Results go to
+// a CausalHistory. Driven by the cluster's event queue.
 #pragma once
 
 #include <cstdint>
@@ -24,15 +24,18 @@ class CausalWorkload {
   // Begins no more requests.
   void stop() { stopped_ = true; }
   size_t requests_running() const { return running_; }
-  // Reads every key at node i.
+  // Reads every key at node i. REQUIRES: the copies of keys() are equal, and nobody keeps a write.
   void read_all(size_t i);
+
+  std::vector<std::string> keys() const;
 
   uint64_t writes() const { return writes_; }    // acknowledged
   uint64_t reads() const { return reads_; }      // answered
   uint64_t refused() const { return refused_; }  // answered with an error
 
  private:
-  static constexpr size_t kKeys = 3;
+  static constexpr size_t kKeys = 4;
+  static constexpr size_t kFirstWeakKey = 2;
   static constexpr size_t kNoClient = SIZE_MAX;
 
   // What a client keeps of its last read of each key.
@@ -44,7 +47,7 @@ class CausalWorkload {
   void act(size_t client);
   void read(size_t i, size_t key, size_t client);
   void write(size_t i, size_t key, size_t client);
-  void hear_write(CausalHistory::Id id, const node::Reply* reply);
+  void hear_write(CausalHistory::Id id, bool is_weak, const node::Reply* reply);
   void check();
 
   Cluster& cluster_;

@@ -203,6 +203,11 @@ class Run {
       step(seconds(1), [] { return false; });
       difference = compare_copies(cluster_, keys, true);
       if (difference.empty()) difference = compare_copies(cluster_, transactions_.keys(), false);
+      if (difference.empty()) difference = compare_copies(cluster_, causal_.keys(), false);
+      for (size_t i = 0; i < cluster_.size() && !causal_.keys().empty(); ++i) {
+        if (cluster_.node(i).running() && cluster_.node(i).metrics().hints > 0)
+          difference = "n" + std::to_string(i + 1) + " still keeps writes";
+      }
     }
     if (!difference.empty()) fail_stuck("the copies do not become equal: " + difference);
   }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "storage/causal.h"
 #include "storage/fixed_bytes.h"
 #include "storage/hlc.h"
 #include "storage/reconcile.h"
@@ -13,15 +14,27 @@ namespace torc::node {
 
 using storage::Version;
 
-KeyLog KeyLog::of(const storage::RecordView& record, uint64_t purged) {
-  const uint64_t written = storage::newest_hlc(record);
+namespace {
+
+KeyLog stored_log(const storage::RecordView& record, uint64_t purged) {
+  const uint64_t written = record.old ? storage::newest_hlc(record) : record.version.hlc;
   if (record.old) return {.forgotten = written, .changed = written, .made = record.version.hlc};
-  if (!record.version) return {.forgotten = purged};
+  if (!record.version || record.is_only_log()) return {.forgotten = purged};
   if (record.log.empty() || record.log == kWeakLog)
     return {.base = written, .changed = written, .made = written};
   storage::FixedReader reader(record.log);
   return {reader.take<uint64_t>(), reader.take<uint64_t>(), reader.take<uint64_t>(),
           reader.take<uint64_t>(), reader.rest()};
+}
+
+}  // namespace
+
+KeyLog KeyLog::of(const storage::RecordView& record, uint64_t purged) {
+  KeyLog log = stored_log(record, purged);
+  if (record.causal.empty()) return log;
+  for (const storage::Update& update : storage::log_of(record.causal).updates)
+    log.changed = std::max(log.changed, update.dot.hlc);
+  return log;
 }
 
 uint64_t KeyLog::last_of(NodeId coordinator) const {

@@ -16,6 +16,7 @@
 #include "daemon/node/base/change_steps.h"
 #include "daemon/node/base/glob.h"
 #include "storage/backup.h"
+#include "storage/causal.h"
 #include "storage/databases.h"
 #include "storage/record.h"
 #include "storage/version.h"
@@ -42,7 +43,8 @@ using storage::kDatabases;
 
 constexpr size_t kKeyBytesMax = 64 * 1024;  // of its plain name
 constexpr size_t kValueBytesMax = 16 * 1024 * 1024;
-constexpr size_t kSiblingsMax = 100;  // values of a causal key
+using storage::kSiblingBytesMax;
+using storage::kSiblingsMax;
 // Daemons that write a causal key at once can take it beyond its limits. A restore may go so many
 // times as far: what five restores write at once must still fit into a record.
 constexpr size_t kOversizeFactor = 4;
@@ -106,14 +108,18 @@ struct PutRequest {
   }
 };
 
-// Replaces the values of a causal key that its reader has seen, and keeps the others. Written and
-// read with a quorum.
+// Replaces the values of a causal key that its reader has seen, and keeps the others.
 struct CausalPutRequest {
   std::string key;
   std::vector<std::string> values;  // all are written, or none; empty: a deletion
   std::string context;              // of a CausalReply; empty: nothing was seen
   bool is_oversize = false;         // see kOversizeFactor
   Chain chain{};
+  Level level{};
+  // It was sent to owners or stand-ins as this log of updates (storage/causal.h), and has to stay
+  // the same so that it counts once. Then values and context are not looked at.
+  std::string sent{};
+  bool is_stale = false;  // most likely it has counted long ago (repair/handoff.h)
 };
 
 // Steps on one key that happen together and exactly once, whatever else happens to it meanwhile.
@@ -360,8 +366,7 @@ struct GetReply {
   int64_t expires_at_ms = 0;   // since the Unix epoch; 0 = never
   int64_t now_ms = 0;          // the cluster's time, which the expiry goes by; 0: unknown
   storage::Version version{};  // of the record
-  bool causal = false;         // the value is not in the reply
-  ValueType type = ValueType::kString;
+  ValueType type = ValueType::kString;  // kCausal: the value is not in the reply
   // For WATCH, both HLCs: the last change of the key, 0 if none is known; this daemon's clock.
   uint64_t changed = 0;
   uint64_t read_at = 0;

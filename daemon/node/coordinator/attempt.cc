@@ -181,6 +181,9 @@ void Attempt::on_answer(NodeId from, const ReplyHead& head, std::string_view rec
       if (group_ != nullptr) give_way(first_place());
       return;
     case ReplyHead::kRefused:
+      // An update keeps its version, so it would be refused again.
+      if (mode_ == Mode::kWeak && commands_.front().as<CausalPutRequest>() != nullptr)
+        return go_on_with_ballot();
       round_.refused |= bit;
       // The owners that are left may be silent, and others wait for this attempt's locks.
       wake_after(std::min(

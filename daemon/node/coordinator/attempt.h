@@ -99,6 +99,8 @@ class Attempt {
   bool hears_others();
   void conclude_read();
   void conclude_heal();
+  // As in RunFacts.
+  uint64_t closed_by_all() const;
   void conclude_ask();
   // Goes on from the record that its decision makes of it.
   void pass_intent(const Copy& intent, RunFacts facts);

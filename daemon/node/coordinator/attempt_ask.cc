@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "daemon/node/coordinator/attempt.h"
+#include "daemon/node/coordinator/causal_write.h"
 #include "storage/intent.h"
 #include "storage/reconcile.h"
 
@@ -179,8 +180,13 @@ void Attempt::conclude_read() {
   end(1);
 }
 
+uint64_t Attempt::closed_by_all() const {
+  return round_.answered == round_.all() && round_.compared() == round_.all() ? closed_lowest_ : 0;
+}
+
 void Attempt::conclude_heal() {
   Copy& newest = copies_.newest(round_.all());
+  if (can_trim(newest.view(), closed_by_all())) return go_on_with_ballot();
   const ReplicaSet lacking = round_.answered & ~newest.holders;
   if (lacking == 0) return end_heal(round_.answered);
   // Else it may be a write that has failed, and a round that has not seen it may be under way.

@@ -28,6 +28,7 @@ RunFacts Attempt::facts() const {
       .may_stop_early = sent_.empty(),
       .may_be_out = commands_.front().id >> 32 == kInnerConnection && context_.cluster.may_be_out(),
       .purged = has_read ? closed_highest_ : 0,
+      .closed_by_all = has_read ? closed_by_all() : 0,
       .clock = runtime_.hlc.read(0),
       .past_ms = std::max(now_ms.value_or(0), has_read ? floor_lowest_ : 0),
       .knows_time = now_ms.has_value(),
@@ -170,6 +171,10 @@ void Attempt::take_run(Run run) {
   if (run.record.empty())
     return heal() != nullptr ? end_heal(round_.answered) : deliver(*outcomes_);
   record_ = std::move(run.record);
+  if (auto* const causal = std::get_if<CausalPutRequest>(&commands_.front().request);
+      causal != nullptr && mode_ == Mode::kWeak) {
+    causal->sent = storage::RecordView::parse(record_)->causal;
+  }
   needs_checkpoint_ = run.needs_checkpoint;
   runtime_.metrics.read_repairs += !run.has_effect && heal() == nullptr;
   if (runtime_.is_large(record_.size())) hold_locks();

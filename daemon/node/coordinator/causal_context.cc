@@ -45,17 +45,22 @@ std::optional<storage::VersionVector> decode_context(std::string_view text, std:
     const auto hlc = hex_at(text, at);
     const auto node = hex_at(text, at + kDigits);
     if (!hlc || !node) return std::nullopt;
-    seen.push_back({*hlc, NodeId{*node}});
+    storage::cover(seen, {*hlc, NodeId{*node}});
   }
   return seen;
 }
 
-CausalReply causal_reply(std::string_view key, const storage::RecordView& record) {
+CausalReply causal_reply(std::string_view key, const storage::RecordView& record,
+                         uint64_t past_ms) {
   CausalReply reply;
   if (record.causal.empty()) return reply;
-  storage::CausalValue causal = *storage::CausalValue::parse(record.causal);
-  reply.context = encode_context(causal.seen, key);
-  for (auto& sibling : causal.siblings) reply.values.push_back(std::move(sibling.value));
+  const bool has_expired = record.tombstone && record.expiry_ms != 0 && record.expiry_ms <= past_ms;
+  storage::VersionVector seen;
+  for (auto& sibling : storage::CausalValue::parse(record.causal)->current(has_expired)) {
+    storage::cover(seen, sibling.version);
+    reply.values.push_back(std::move(sibling.value));
+  }
+  reply.context = encode_context(seen, key);
   return reply;
 }
 

@@ -13,13 +13,14 @@
 
 namespace torc::node {
 
-// Empty when nothing was ever written.
+// Empty if it covers nothing.
 std::string encode_context(const storage::VersionVector& seen, std::string_view key);
 // The inverse; nullopt for anything else.
 std::optional<storage::VersionVector> decode_context(std::string_view text, std::string_view key);
 
 // What a causal read answers. `record` holds no plain value that lives.
-CausalReply causal_reply(std::string_view key, const storage::RecordView& record);
+CausalReply causal_reply(std::string_view key, const storage::RecordView& record,
+                         uint64_t past_ms = 0);
 // The error for a command of the other kind.
 std::string wrong_type_text(bool is_causal);
 

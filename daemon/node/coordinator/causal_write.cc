@@ -8,36 +8,43 @@
 
 namespace torc::node {
 
+std::expected<std::vector<storage::Update>, ErrorReply> updates_of(const CausalPutRequest& request,
+                                                                   const storage::Version& ballot,
+                                                                   uint32_t number,
+                                                                   bool is_logged) {
+  if (!request.sent.empty()) return storage::log_of(request.sent).updates;
+  auto context = decode_context(request.context, request.key);
+  if (!context) {
+    return std::unexpected(
+        ErrorReply{ErrorReply::kError, "the context is not one that TORC.GETV gave for this key"});
+  }
+  std::vector<storage::Update> updates(std::max<size_t>(request.values.size(), 1));
+  for (size_t i = 0; i < updates.size(); ++i) {
+    updates[i].dot = storage::dot_of(ballot, number++, is_logged);
+    if (i < request.values.size()) updates[i].value = request.values[i];
+  }
+  updates.front().context = *std::move(context);
+  return updates;
+}
+
 std::expected<CausalWritten, ErrorReply> write_causal(const CausalPutRequest& request,
-                                                      std::string_view stored,
-                                                      const storage::Version& ballot) {
+                                                      const std::vector<storage::Update>& updates,
+                                                      storage::CausalValue& value) {
   const auto refuse = [](ErrorReply::Code code, std::string words) {
     return std::unexpected(ErrorReply{code, std::move(words)});
   };
-  const auto context = decode_context(request.context, request.key);
-  if (!context)
-    return refuse(ErrorReply::kError, "the context is not one that TORC.GETV gave for this key");
-  storage::CausalValue value = *storage::CausalValue::parse(stored);
-  size_t unseen = 0;
-  size_t bytes = 0;
-  for (const std::string& added : request.values) bytes += added.size();
-  for (const storage::CausalValue::Sibling& sibling : value.siblings) {
-    if (storage::covers(*context, sibling.version)) continue;
-    ++unseen;
-    bytes += sibling.value.size();
+  const size_t before = value.siblings.size();
+  size_t added = 0;
+  for (const storage::Update& update : updates) {
+    added += update.value && !storage::covers(value.seen, update.dot);
+    value.write(update.context, update.dot, update.value);
   }
-  CausalWritten written{.has_replaced = unseen < value.siblings.size()};
-  const auto next_version = [&] {
-    return storage::Version{std::max(ballot.hlc, value.newest().hlc + 1), ballot.node};
-  };
-  if (request.values.empty()) {
-    if (written.has_replaced) value.write(*context, next_version(), std::nullopt);
-    written.encoded = value.encode();
-    return written;
-  }
+  const size_t count = value.siblings.size();
+  const size_t unseen = count - added;
+  CausalWritten written{.has_replaced = unseen < before, .has_added = added > 0};
+  if (added == 0) return written;
 
   const size_t factor = request.is_oversize ? kOversizeFactor : 1;
-  const size_t count = unseen + request.values.size();
   if (count > kSiblingsMax * factor) {
     return refuse(ErrorReply::kError, "the key already has " + std::to_string(unseen) +
                                           (unseen == 1 ? " value" : " values") +
@@ -45,6 +52,8 @@ std::expected<CausalWritten, ErrorReply> write_causal(const CausalPutRequest& re
                                           std::to_string(kSiblingsMax * factor) +
                                           ": read them with TORC.GETV and write with its context");
   }
+  size_t bytes = 0;
+  for (const storage::CausalValue::Sibling& sibling : value.siblings) bytes += sibling.value.size();
   if (bytes > kSiblingBytesMax * factor) {
     return refuse(ErrorReply::kTooBig, "the values of a causal key have at most " +
                                            std::to_string(kSiblingBytesMax * factor) +
@@ -52,17 +61,17 @@ std::expected<CausalWritten, ErrorReply> write_causal(const CausalPutRequest& re
   }
   if (unseen > 0 && unseen < kSiblingsWarned && count >= kSiblingsWarned) {
     constexpr size_t kQuotedBytesMax = 64;
-    written.warning = "the causal key '" + printable(request.key, kQuotedBytesMax) + "' gets " +
+    written.warning = "the causal key '" +
+                      printable(storage::plain_name(request.key), kQuotedBytesMax) + "' gets " +
                       std::to_string(count) +
                       " values: its writers do not pass on the context of a read";
   }
-  // The context counts for the first only: it could cover the versions of the others.
-  for (const std::string& added : request.values) {
-    value.write(&added == request.values.data() ? *context : storage::VersionVector(),
-                next_version(), added);
-  }
-  written.encoded = value.encode();
   return written;
+}
+
+bool can_trim(const storage::RecordView& record, uint64_t closed_by_all) {
+  const storage::UpdateLog log = storage::log_of(record.causal);
+  return !log.updates.empty() && log.updates.front().dot.hlc <= closed_by_all;
 }
 
 }  // namespace torc::node

@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <expected>
 #include <string>
-#include <string_view>
+#include <vector>
 
 #include "daemon/node/base/request.h"
 
@@ -13,17 +13,24 @@ namespace torc::node {
 // A key gets many values when its writers pass on no context. At so many there is a warning in the
 // log; at kSiblingsMax its writes are refused.
 constexpr size_t kSiblingsWarned = 25;
-constexpr size_t kSiblingBytesMax = 1024 * 1024;  // of all together
 
 struct CausalWritten {
-  std::string encoded{};  // storage::CausalValue
   bool has_replaced = false;
+  bool has_added = false;
   std::string warning{};
 };
 
-// `stored` is an encoded CausalValue. The new values get versions from `ballot` on.
+// One for each value, with the dots from `number` on; or those that were sent before.
+std::expected<std::vector<storage::Update>, ErrorReply> updates_of(const CausalPutRequest& request,
+                                                                   const storage::Version& ballot,
+                                                                   uint32_t number, bool is_logged);
+
+// After an error `value` is to be thrown away.
 std::expected<CausalWritten, ErrorReply> write_causal(const CausalPutRequest& request,
-                                                      std::string_view stored,
-                                                      const storage::Version& ballot);
+                                                      const std::vector<storage::Update>& updates,
+                                                      storage::CausalValue& value);
+
+// Whether it logs an update that no owner takes any more; `closed_by_all` as in RunFacts.
+bool can_trim(const storage::RecordView& record, uint64_t closed_by_all);
 
 }  // namespace torc::node

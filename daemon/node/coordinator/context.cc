@@ -32,6 +32,13 @@ void CoordinatorContext::pass_on(Command& command, Outcome&& outcome) {
   }
   // The key is still needed for the release.
   if (outcome.way == Outcome::Way::kNeedsKeys) return need_keys.push_back(command);
+  // Before it went on with a ballot, an owner may have logged it.
+  if (const auto* const causal = command.as<CausalPutRequest>();
+      causal != nullptr && !causal->sent.empty() && outcome.error() != nullptr &&
+      outcome.error()->code == ErrorReply::kUnavailable) {
+    outcome.reply =
+        ErrorReply{ErrorReply::kTimeout, "outcome unknown: it needs a majority, and has none"};
+  }
   if (command.requester != nullptr)
     return finished.push_back({command.requester, command.place, std::move(outcome)});
   if (outcome.way == Outcome::Way::kReturned) return runtime.reply(command.id, returned(command));

@@ -80,8 +80,9 @@ Mode Coordinator::mode_of(const Command& command) const {
   if (command.as<StoreRequest>() != nullptr) return Mode::kStore;
   if (const auto* const atomic = command.as<AtomicRequest>())
     return only_reads(atomic->command) ? Mode::kRead : Mode::kWrite;
-  return is_weak(command.level(), *cluster_.view) && command.is_unconditional() ? Mode::kWeak
-                                                                                : Mode::kWrite;
+  const bool needs_no_record =
+      command.is_unconditional() || command.as<CausalPutRequest>() != nullptr;
+  return needs_no_record && is_weak(command.level(), *cluster_.view) ? Mode::kWeak : Mode::kWrite;
 }
 
 std::optional<ErrorReply> Coordinator::refusal_of(const Command& command) const {

@@ -27,8 +27,12 @@ bool Copies::add(uint32_t owner, std::string_view record, size_t bytes) {
 }
 
 ReplicaSet Copies::absent() const {
-  const auto found = std::ranges::find(copies_, 0u, &Copy::bytes);
-  return found != copies_.end() ? found->holders : 0;
+  ReplicaSet owners = 0;
+  for (const Copy& copy : copies_) {
+    if (copy.bytes == 0 || (!storage::is_bare_value(copy.record) && copy.view().is_only_log()))
+      owners |= copy.holders;
+  }
+  return owners;
 }
 
 Copy* Copies::held_by(const Quorum& quorum) {

@@ -33,7 +33,7 @@ class Copies {
   // False: it is malformed.
   bool add(uint32_t owner, std::string_view record, size_t bytes);
 
-  // Those that have no record.
+  // Those that have no record, or only a log of updates.
   ReplicaSet absent() const;
 
   // Both are valid until the next call.
@@ -44,7 +44,7 @@ class Copies {
 
  private:
   std::vector<Copy> copies_;
-  std::optional<Copy> joined_;  // of records of an older format, which no owner may hold
+  std::optional<Copy> joined_;  // of logs of updates or of an older format, which no owner may hold
 };
 
 }  // namespace torc::node

@@ -21,6 +21,13 @@ constexpr size_t kAnswerBytesMax = 256 << 10;
 // A write after a WATCH can have a ballot this much before it: a daemon that restarts skips 4 s.
 constexpr uint64_t kClockLag = storage::Hlc::from_ms(10'000);
 
+// What commands see as the value of a causal key.
+std::string siblings_of(const RecordView& record) {
+  storage::CausalValue shown{.siblings = storage::CausalValue::parse(record.causal)->current()};
+  for (const auto& sibling : shown.siblings) storage::cover(shown.seen, sibling.version);
+  return shown.encode();
+}
+
 }  // namespace
 
 Outcome wrong_type(bool is_causal) {
@@ -62,10 +69,14 @@ Draft::Draft(std::string_view key, const Copy& base, const RunFacts& facts, Run&
   assert(record_.lock.empty());
   run.alive_until = record_.expires_at();
   record_.old.reset();
-  if (!record_.version || is_causal_) remove();
-  if (!record_.tombstone) record_.causal = {};
+  if (!record_.version || (is_causal_ && !record_.tombstone)) remove();
+  if (!record_.causal.empty()) {
+    storage::CausalValue causal = *storage::CausalValue::parse(record_.causal);
+    if (facts.is_agreed) causal.trim_log();
+    set_causal(std::move(causal));
+  }
   expire();
-  if (record_.tombstone) run.alive_until = 0;
+  if (!storage::is_key(record_)) run.alive_until = 0;
   // An owner whose time is ahead has shed it, and another may yet have the bytes.
   if (record_.is_shed) run.need = Run::Need::kTime;
 }
@@ -76,11 +87,19 @@ Outcome Draft::run(const Command& command) {
     if (command.settling != Command::Settling::kNone) checkpoint();
     return get(command);
   }
-  if (command.as<HealRequest>() != nullptr) return {IntegerReply{}};
+  if (command.as<HealRequest>() != nullptr) {
+    if (can_trim(base_.view(), facts_.closed_by_all)) raise_horizon();
+    return {IntegerReply{}};
+  }
   if (!command.is_blind()) need_time_for(record_.expiry_ms);
   if (const auto* const causal = command.as<CausalPutRequest>()) return put(*causal);
-  if (is_causal_) return wrong_type(true);
   if (const auto* const atomic = command.as<AtomicRequest>()) return apply_steps(atomic->command);
+  if (is_causal_) {
+    if (!command.is_unconditional() || command.is_blind()) return wrong_type(true);
+    replace_siblings({});
+    note_write(true, facts_.ballot.hlc);
+    return {PutReply{.existed = true, .version = facts_.ballot}};
+  }
   if (command.commits != 0 && (base_.bytes != 0 || log_.forgotten >= command.commits))
     return {PutReply{.existed = true}};
   return put(*command.as<PutRequest>());
@@ -134,9 +153,10 @@ bool Draft::write_pages() {
 
 Key Draft::key() {
   need_time_for(record_.expiry_ms);
-  Key key{.name = key_, .state = {.expires_at_ms = record_.expiry_ms, .type = record_.type}};
-  if (!record_.tombstone || is_causal_) key.state.value.emplace(record_.value);
-  return key;
+  if (!record_.tombstone)
+    return {.name = key_, .state = {std::string(record_.value), record_.expiry_ms, record_.type}};
+  if (!is_causal_) return {.name = key_};
+  return {.name = key_, .state = {siblings_of(record_), record_.expires_at(), ValueType::kCausal}};
 }
 
 std::string Draft::intend(AtomicState state, std::string_view decision) {
@@ -145,6 +165,8 @@ std::string Draft::intend(AtomicState state, std::string_view decision) {
   const std::string log_before = log_.encode(facts_.ballot, false);
   RecordView before = record_;
   if (!kept.empty()) before.value = kept;
+  const std::string causal_before(record_.causal);
+  before.causal = causal_before;
   before.log = log_before;
 
   set(std::move(state));
@@ -160,6 +182,9 @@ std::string Draft::intend(AtomicState state, std::string_view decision) {
 // ---- Commands
 
 std::string Draft::encode() const {
+  if (facts_.is_weak && !record_.causal.empty())
+    return storage::encode(
+        {.version = storage::kNeverWritten, .tombstone = true, .causal = record_.causal});
   const std::string log = !facts_.is_blind
                               ? log_.encode({facts_.ballot.hlc, facts_.writer}, run_.has_effect)
                               : std::string(facts_.is_weak ? kWeakLog : "");
@@ -175,11 +200,18 @@ void Draft::remove() {
 }
 
 void Draft::set(std::string_view value, uint64_t expiry_ms, ValueType type) {
-  record_ = {.value = value, .expiry_ms = expiry_ms, .type = type};
+  record_ = {.value = value, .expiry_ms = expiry_ms, .causal = record_.causal, .type = type};
   has_value_ = true;
 }
 
 void Draft::set(AtomicState state) {
+  if (state.type == ValueType::kCausal) {
+    remove();
+    replace_siblings(*state.value);
+    record_.expiry_ms = state.expires_at_ms;
+    return;
+  }
+  if (is_causal_) replace_siblings({});
   if (!state.value) return remove();
   value_ = *std::move(state.value);
   set(value_, state.expires_at_ms, state.type);
@@ -189,6 +221,11 @@ void Draft::set(AtomicState state) {
 void Draft::expire() {
   if (record_.expiry_ms == 0 || record_.expiry_ms > facts_.past_ms) return;
   remove();
+  if (is_causal_) {
+    storage::CausalValue causal = *storage::CausalValue::parse(record_.causal);
+    causal.siblings.clear();
+    set_causal(std::move(causal));
+  }
   must_store_ |= facts_.rules.keeps(Rule::kEndIsWritten);
 }
 
@@ -258,20 +295,60 @@ Outcome Draft::put(const PutRequest& request) {
 
 Outcome Draft::put(const CausalPutRequest& request) {
   if (!record_.tombstone) return wrong_type(false);
-  const auto written = write_causal(request, record_.causal, facts_.ballot);
+  auto updates = updates_of(request, facts_.ballot, dots_, facts_.is_weak);
+  if (!updates) return {updates.error()};
+  storage::CausalValue causal = take_causal();
+  if (request.is_stale && updates->front().dot.hlc <= std::max(causal.horizon, facts_.purged))
+    return {PutReply{}};
+  const auto written = write_causal(request, *updates, causal);
   if (!written) return {written.error()};
   if (!written->warning.empty()) run_.warning = written->warning;
-  if (written->encoded != record_.causal) {
-    record_.causal = causal_ = written->encoded;
-    is_causal_ = record_.has_siblings();
-    work_ += causal_.size() / kBytesPerWork;
-    note_write(true, facts_.ballot.hlc);
-  }
+  dots_ += static_cast<uint32_t>(request.values.size());
+  if (facts_.is_weak) causal = {.log = {.updates = *std::move(updates)}};
+  if (written->has_added) record_.expiry_ms = 0;
+  const std::string before(record_.causal);
+  set_causal(std::move(causal));
+  if (record_.causal != before) note_write(true, facts_.ballot.hlc);
   return {PutReply{.existed = written->has_replaced, .version = facts_.ballot}};
 }
 
+storage::CausalValue Draft::take_causal() {
+  storage::CausalValue causal = *storage::CausalValue::parse(record_.causal);
+  if (record_.tombstone && causal.has_logged_value()) record_.expiry_ms = 0;
+  causal.apply_log();
+  return causal;
+}
+
+void Draft::set_causal(storage::CausalValue value) {
+  value.prune();
+  record_.causal = causal_ = value.encode();
+  is_causal_ = !value.current().empty();
+  if (record_.tombstone && !is_causal_) record_.expiry_ms = 0;
+  work_ += causal_.size() / kBytesPerWork;
+}
+
+void Draft::replace_siblings(std::string_view siblings) {
+  const bool stay = siblings == siblings_of(record_);
+  storage::CausalValue causal = take_causal();
+  if (!stay) {
+    causal.siblings.clear();
+    storage::CausalValue given = *storage::CausalValue::parse(siblings);
+    for (auto& sibling : given.siblings)
+      causal.write({}, storage::dot_of(facts_.ballot, dots_++, false), std::move(sibling.value));
+  }
+  set_causal(std::move(causal));
+}
+
+// The log is trimmed up to there by the next write that finds this record with a majority.
+void Draft::raise_horizon() {
+  storage::CausalValue causal = take_causal();
+  causal.horizon = std::max(causal.horizon, facts_.closed_by_all);
+  set_causal(std::move(causal));
+  must_store_ = true;
+}
+
 bool Draft::is_as_watched(const pb::AtomicCommand& command) const {
-  if (command.had_value() == record_.tombstone) return false;
+  if (command.had_value() != (is_causal_ || !record_.tombstone)) return false;
   if (log_.changed != 0) return log_.changed == command.watched_hlc();
   return command.watched_at() > log_.forgotten + kClockLag;
 }

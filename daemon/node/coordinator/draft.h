@@ -29,7 +29,6 @@ class Draft {
   // Of a large collection, where that is due and safe.
   void checkpoint();
   Key key();
-  bool is_causal() const { return is_causal_; }
   bool is_as_watched(const pb::AtomicCommand& command) const;
   // The intent, in place of finish().
   std::string intend(AtomicState state, std::string_view decision);
@@ -41,6 +40,12 @@ class Draft {
   void set(std::string_view value, uint64_t expiry_ms, ValueType type);
   void set(AtomicState state);
   void expire();
+  // With its log applied; to be given to set_causal().
+  storage::CausalValue take_causal();
+  void set_causal(storage::CausalValue value);
+  // Of all that the key holds. `siblings` is an encoded CausalValue, of this key or another.
+  void replace_siblings(std::string_view siblings);
+  void raise_horizon();
   void need_time_for(uint64_t expiry_ms);
   void note_write(bool has_changed, uint64_t made);
   // False: the run is void.
@@ -61,6 +66,7 @@ class Draft {
   std::string causal_;
   bool has_value_;  // else only the head of the base is here
   bool is_causal_;
+  uint32_t dots_ = 0;  // that were made under the ballot
   bool must_store_ = false;
   bool may_checkpoint_ = false;
   uint64_t work_ = 0;

@@ -39,23 +39,7 @@ void Flusher::remove(const std::string& key) {
   deletion.key = key;
   deletion.tombstone = true;
   deletion.level = served_.front().request.level;
-  runtime_.inner.ask(std::move(deletion), {}, [this, key](Reply& reply) {
-    const auto* const error = std::get_if<ErrorReply>(&reply);
-    error != nullptr && error->code == ErrorReply::kWrongType ? remove_causal(key)
-                                                              : on_removed(reply);
-  });
-}
-
-void Flusher::remove_causal(const std::string& key) {
-  runtime_.inner.ask(
-      GetRequest{.key = key, .level = {}, .wanted = ValueKind::kCausal}, {},
-      [this, key](Reply& reply) {
-        auto* const read = std::get_if<CausalReply>(&reply);
-        if (read == nullptr || read->values.empty()) return on_removed(reply);
-        runtime_.inner.ask(
-            CausalPutRequest{.key = key, .values = {}, .context = std::move(read->context)}, {},
-            [this](Reply& removed) { on_removed(removed); });
-      });
+  runtime_.inner.ask(std::move(deletion), {}, [this](Reply& reply) { on_removed(reply); });
 }
 
 void Flusher::on_removed(Reply& reply) {

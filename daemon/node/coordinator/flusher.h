@@ -27,7 +27,6 @@ class Flusher {
   void begin();
   void scan();
   void remove(const std::string& key);
-  void remove_causal(const std::string& key);
   // A deletion has ended so.
   void on_removed(Reply& reply);
   void finish(const Reply& reply);

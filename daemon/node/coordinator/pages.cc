@@ -112,8 +112,8 @@ void Pages::advance(uint64_t operation, Reading& reading) {
   }
   if (query.wants_differences) return end(operation, find_differences(reading.pages));
   // Below a majority a read promises nothing.
-  if (!expiry_.now_ms() && query.wanted != ValueKind::kCausal &&
-      round.majority().is_met_by(round.answered) && expires_after(reading.pages, expiry_.floor())) {
+  if (!expiry_.now_ms() && round.majority().is_met_by(round.answered) &&
+      expires_after(reading.pages, expiry_.floor())) {
     if (is_overdue || time_.has_no_time) end(operation, no_time_error());
     return;
   }

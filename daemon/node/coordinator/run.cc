@@ -39,17 +39,16 @@ Outcome read_outcome(const Command& command, Copy&& base, const RunFacts& facts)
   } else if (is_found && request.bytes_max != 0 && base.bytes > request.bytes_max) {
     outcome.reply = LargeReply{base.bytes};
   } else if (request.wanted == ValueKind::kCausal) {
-    outcome.reply = causal_reply(request.key, record);
+    outcome.reply = causal_reply(request.key, record, facts.past_ms);
   }
   if (outcome.reply) return outcome;
   auto& reply = std::get<GetReply>(outcome.reply.emplace());
   reply.found = is_found;
   reply.value_offset = is_found ? base.record.size() - record.value.size() : 0;
-  reply.expires_at_ms = static_cast<int64_t>(is_causal ? 0 : record.expiry_ms);
+  reply.expires_at_ms = static_cast<int64_t>(is_causal ? record.expires_at() : record.expiry_ms);
   reply.now_ms = static_cast<int64_t>(facts.begin_ms.value_or(0));
   reply.version = record.version;
-  reply.causal = is_causal;
-  reply.type = record.type;
+  reply.type = is_causal ? ValueType::kCausal : record.type;
   reply.changed = KeyLog::of(record).changed;
   reply.read_at = facts.clock;
   reply.record = std::move(base.record);

@@ -16,7 +16,7 @@
 
 namespace torc::node {
 
-// All times but `purged` and `clock` are in ms since the Unix epoch.
+// All times but the fences and `clock` are in ms since the Unix epoch.
 struct RunFacts {
   storage::Version ballot{};  // zero: the commands only read
   NodeId writer{};            // its name in the log
@@ -28,6 +28,7 @@ struct RunFacts {
   bool may_take_long = false;          // it is not on the thread of the Node
   bool may_be_out = false;             // as ClusterState tells
   uint64_t purged = 0;                 // the highest fence of the owners
+  uint64_t closed_by_all = 0;          // their lowest, if all were read: no older update is missing
   uint64_t clock = 0;                  // this daemon's HLC
   uint64_t past_ms = 0;                // what expires at or before it is over
   bool knows_time = false;             // and nothing else is

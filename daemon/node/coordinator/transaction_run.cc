@@ -37,8 +37,6 @@ class Drafts {
       const size_t place =
           request.keys.size() == keys_.size() ? places_.size() : *place_of(key.name);
       places_.push_back(place);
-      if (drafts_[place].is_causal() && (key.needs_value || !only_reads(request.command)))
-        return ErrorReply{ErrorReply::kWrongType, wrong_type_text(true)};
       if (key.watch.is_watched() &&
           (keys_[place].is_written || !drafts_[place].is_as_watched(key.watch))) {
         AtomicReply changed;
@@ -47,10 +45,7 @@ class Drafts {
       }
     }
     for (const std::string& name : others) {
-      const std::optional<size_t> place = place_of(name);
-      if (place && drafts_[*place].is_causal())
-        return ErrorReply{ErrorReply::kWrongType, wrong_type_text(true)};
-      if (place) places_.push_back(*place);
+      if (const std::optional<size_t> place = place_of(name)) places_.push_back(*place);
     }
     if (!others.empty()) std::ranges::sort(places_);
     size_t elements = 0;

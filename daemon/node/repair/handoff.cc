@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "storage/reconcile.h"
 #include "storage/record.h"
 
 namespace torc::node {
@@ -44,9 +45,8 @@ void Handoff::on_message(const pb::Envelope& message) {
   const bool is_sound = record && record->version &&
                         storage::plain_name(write.key()).size() <= kKeyBytesMax &&
                         write.record().size() <= kRecordBytesMax;
-  if (is_sound) runtime_.observe(record->version.hlc);
-  const pb::ReplicaStatus status =
-      is_sound ? keep(write, record->version, asker) : pb::STORAGE_ERROR;
+  if (is_sound) runtime_.observe(storage::newest_hlc(*record));
+  const pb::ReplicaStatus status = is_sound ? keep(write, *record, asker) : pb::STORAGE_ERROR;
   if (status != pb::OK) tell(asker, status);
 }
 
@@ -55,10 +55,10 @@ void Handoff::keep_own(uint32_t partition, const std::string& key, const std::st
   write.set_partition(partition);
   write.set_key(key);
   write.set_record(record);
-  keep(write, storage::RecordView::parse(record)->version, {});
+  keep(write, *storage::RecordView::parse(record), {});
 }
 
-pb::ReplicaStatus Handoff::keep(const pb::KeptWrite& write, const storage::Version& version,
+pb::ReplicaStatus Handoff::keep(const pb::KeptWrite& write, const storage::RecordView& record,
                                 const Asker& asker) {
   if (disk_.is_disk_low) return pb::DISK_FULL;
   if (!loaded_ || dismissed_at_) return pb::BUSY;
@@ -68,8 +68,9 @@ pb::ReplicaStatus Handoff::keep(const pb::KeptWrite& write, const storage::Versi
   log_.set_next(number + 1);
   log_.set_bytes(log_.bytes() + entry.size());
   storing_.emplace(number, asker);
-  note_write(write.key(), version, number);
-  if (disk_.kept_hlc == 0 || version.hlc < disk_.kept_hlc) set_kept_hlc(version.hlc);
+  note_write(write.key(), record.version, number);
+  const uint64_t hlc = record.is_only_log() ? storage::oldest_hlc(record) : record.version.hlc;
+  if (disk_.kept_hlc == 0 || hlc < disk_.kept_hlc) set_kept_hlc(hlc);
   runtime_.submit(*this, kNumbers + number,
                   storage::WriteMeta{{{name_of(number), std::move(entry)}, encode_log()}});
   return pb::OK;
@@ -164,13 +165,14 @@ void Handoff::hand_over(const storage::ReadMetaResult& read) {
     const std::string entry = read.values[i].value_or(std::string());
     const bool is_whole = write.ParseFromString(entry);
     const auto record = storage::RecordView::parse(write.record());
-    if (entry.empty() || !is_whole || !record) {
+    if (entry.empty() || !is_whole || !record ||
+        (record->is_only_log() && storage::log_of(record->causal).updates.empty())) {
       remove(reading_[i], entry.size());
       continue;
     }
     // An older one could get a version above the newest one, also where it is passed on to.
     const Newest& newest = note_write(write.key(), record->version, reading_[i]);
-    if (record->version < newest.version) {
+    if (record->version < newest.version && !record->is_only_log()) {
       if (!storing_.contains(newest.number)) remove(reading_[i], entry.size());
       continue;
     }
@@ -178,6 +180,16 @@ void Handoff::hand_over(const storage::ReadMetaResult& read) {
     running_.emplace(reading_[i], entry.size());
     if (is_leaving()) {
       healer_.relay(*this, reading_[i], std::move(write));
+      continue;
+    }
+    if (record->is_only_log()) {
+      healer_.hand_off(*this, reading_[i],
+                       CausalPutRequest{.key = write.key(),
+                                        .values = {},
+                                        .context = {},
+                                        .is_oversize = true,
+                                        .sent = std::string(record->causal),
+                                        .is_stale = reading_[i] < log_.old_until()});
       continue;
     }
     PutRequest request;
@@ -197,7 +209,7 @@ void Handoff::hand_over(const storage::ReadMetaResult& read) {
 void Handoff::on_healed(uint64_t number, const Reply& reply) {
   const auto handed = running_.extract(number);
   const auto* failed = std::get_if<ErrorReply>(&reply);
-  // Causal values stay beside a plain write that is older.
+  // The key is of the other kind, and stays so.
   const bool is_void = failed != nullptr && failed->code == ErrorReply::kWrongType;
   if (std::holds_alternative<PutReply>(reply) || is_void) remove(number, handed.mapped());
   go_on();

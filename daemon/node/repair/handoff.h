@@ -8,6 +8,8 @@
 // this disk went back in time: the write has then most likely been handed over before, and is
 // dropped. Likewise if this daemon was out: its other keepers have had the time for that.
 //
+// Updates of a causal key replace only what they have seen, so each one is handed over.
+//
 // A daemon that leaves the cluster does not wait for the owners: other members take over what it
 // keeps. Driven by its Node.
 #pragma once
@@ -75,7 +77,7 @@ class Handoff final : public Part, public HealClient {
   static constexpr uint64_t kAnyAge = 1;  // as DiskState::kept_hlc, while that is not known
 
   static std::string name_of(uint64_t number);
-  pb::ReplicaStatus keep(const pb::KeptWrite& write, const storage::Version& version,
+  pb::ReplicaStatus keep(const pb::KeptWrite& write, const storage::RecordView& record,
                          const Asker& asker);
   void tell(const Asker& asker, pb::ReplicaStatus status);
   std::pair<std::string, std::string> encode_log() const;

@@ -21,7 +21,7 @@ void Healer::find_differences(HealClient& client, uint64_t cookie, uint32_t part
   pages_.read(partition, std::move(query), tell(client, cookie));
 }
 
-void Healer::hand_off(HealClient& client, uint64_t cookie, PutRequest request) {
+void Healer::hand_off(HealClient& client, uint64_t cookie, Request request) {
   inner_.ask(std::move(request), {}, tell(client, cookie));
 }
 

@@ -30,8 +30,9 @@ class Healer {
 
   // Gives the owners a write that was kept for them; `request.kept_under` is its version. A
   // PutReply when a quorum of them has it, or something newer. If they have purged beyond it, it
-  // gets a new version only with `request.written_at_ms`; else that counts as newer.
-  void hand_off(HealClient& client, uint64_t cookie, PutRequest request);
+  // gets a new version only with `request.written_at_ms`; else that counts as newer. Or it is a
+  // CausalPutRequest that was `sent`.
+  void hand_off(HealClient& client, uint64_t cookie, Request request);
 
   // Has other members keep a write that was kept here. A PutReply when enough of them do.
   void relay(HealClient& client, uint64_t cookie, pb::KeptWrite write);

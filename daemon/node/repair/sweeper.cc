@@ -79,7 +79,7 @@ void Sweeper::finish_decision(const std::string& key) {
 // names them can win any more, unless it is the one that was found.
 void Sweeper::check_generation(Command::Settling how) {
   run(settling(generation_.key, how), [this, how](const GetReply& root) {
-    if (root.found && root.type != ValueType::kString &&
+    if (root.found && storage::is_collection(root.type) &&
         storage::generation_of(root.value()) == generation_.id) {
       return;
     }

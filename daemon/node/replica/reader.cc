@@ -135,7 +135,7 @@ void Reader::answer(const Question& head, std::string_view record, size_t bytes,
   bool is_typed = false;
   if (bytes != 0 && !storage::is_bare_value(record)) {
     const auto stored = storage::RecordView::parse(record).value_or(storage::RecordView());
-    is_typed = record.empty() || !stored.lock.empty() || stored.has_siblings();
+    is_typed = record.empty() || !stored.lock.empty() || !stored.causal.empty();
     // Once the floors of all owners have passed it, its readers need not write its end.
     if (head.verb == Verb::kRead) expiry_.judge(stored.expires_at());
   }

@@ -242,7 +242,7 @@ void Replica::store(const Entry& entry, Stores& stores, storage::MergeRecords& m
   }
   const bool is_weak = head.verb == Verb::kWeak;
   const Store store{head.round, entry.id, cluster_.view->partition_of(entry.key),
-                    record->version.hlc, is_weak};
+                    record->version.hlc, is_weak && !record->is_only_log()};
   if (const auto status = check_store(entry, *record, store, stores.asker.epoch);
       status != ReplyHead::kOk) {
     release(store.key, {store.version, stores.asker.id});
@@ -302,7 +302,8 @@ ReplyHead::Status Replica::check_store(const Entry& entry, const RecordView& rec
     return ReplyHead::kDiskFull;
   }
   if (verb == Verb::kRepair) return ReplyHead::kOk;
-  if (record.version.hlc <= fence_.refused()) return ReplyHead::kRefused;
+  if ((record.is_only_log() ? storage::oldest_hlc(record) : record.version.hlc) <= fence_.refused())
+    return ReplyHead::kRefused;
   if (verb == Verb::kWeak) return ReplyHead::kOk;
   if (entry.head.time != 0 && entry.head.time <= expiry_.refused() &&
       runtime_.keeps(Rule::kRenewInTime)) {
@@ -341,6 +342,8 @@ void Replica::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
     ++writes_[store.partition % writes_.size()];
     promises_.end_store(store.key,
                         merged && !merged->refused && !merged->is_typed ? store.version : 0);
+    if (merged && merged->has_long_log)
+      missed_.missed(cluster_.self, merged->key);  // a heal trims it
     ReplyHead head{.round = store.round};
     if (!merged) {
       if (result.status.ok()) guard_.watch(stores.since, true, merged.error());

@@ -91,7 +91,7 @@ std::string_view Call::value(size_t i, ValueType type) {
   const AtomicState& state = key(i).state;
   if (!state.value) return {};
   if (state.type == type) return *state.value;
-  fail(kWrongType);
+  fail(wrong_type_error(state.type));
   return {};
 }
 
@@ -122,6 +122,8 @@ void Call::replace(size_t i, ValueType type, CollectionWriter collection) {
 }
 
 void Call::put(Key& written, AtomicState state) {
+  if (written.state.type == ValueType::kCausal && state.value && state.type != ValueType::kCausal)
+    fail(kCausalKey);
   if (is_void()) return;
   if (state.value) keyspace.work += state.value->size() / kBytesPerWork;
   written.is_written |= state.value || written.state.value;

@@ -18,6 +18,8 @@ namespace torc::node {
 
 constexpr const char* kWrongType =
     "WRONGTYPE Operation against a key holding the wrong kind of value";
+constexpr const char* kCausalKey =
+    "WRONGTYPE the key is causal: use TORC.GETV, TORC.SETV and TORC.DELV";
 constexpr const char* kTooMuch = "TOOBIG the answers have more than 16 MiB together";
 // Of an outcome: the largest value, the framing of RESP, and short answers beside it.
 constexpr size_t kOutcomeBytesMax = kValueBytesMax + (256 << 10);
@@ -44,6 +46,10 @@ struct AtomicState {
 
   bool operator==(const AtomicState&) const = default;
 };
+
+inline const char* wrong_type_error(ValueType found) {
+  return found == ValueType::kCausal ? kCausalKey : kWrongType;
+}
 
 struct Key {
   std::string_view name{};

@@ -144,8 +144,10 @@ pb::StepOutcome run_simple_step(const pb::AtomicStep& step, Key& key, Keyspace& 
   pb::StepOutcome outcome;
   outcome.set_existed(state.value.has_value());
   outcome.set_type(std::to_underlying(state.type));
-  if (state.type != ValueType::kString && needs_string(step)) {
-    outcome.set_error(kWrongType);
+  const bool hides_siblings =
+      state.type == ValueType::kCausal && step.kind() == pb::AtomicStep::SET && holds(step, state);
+  if (hides_siblings || (state.type != ValueType::kString && needs_string(step))) {
+    outcome.set_error(wrong_type_error(state.type));
     return outcome;
   }
   outcome.set_is_done(holds(step, state));

@@ -8,7 +8,7 @@
 namespace torc::resp {
 namespace {
 
-// A context has 32 bytes for each member that ever wrote the key.
+// A context has 32 bytes for each value that was read.
 constexpr size_t kContextBytesMax = 64 * 1024;
 
 void request_causal_put(node::CausalPutRequest put, Rendering rendering, Action& action) {
@@ -26,11 +26,10 @@ void request_causal_put(node::CausalPutRequest put, Rendering rendering, Action&
 namespace handlers {
 
 void get_causal(const Arguments& arguments, Connection& connection, Action& action) {
-  if (!check_key(arguments[1], action)) return;
-  action.kind = Action::Kind::kRequest;
-  action.rendering = Rendering::kCausal;
-  action.request =
-      node::GetRequest{connection.stored_key(arguments[1]), {}, node::ValueKind::kCausal};
+  const auto level = level_option(arguments, 2, true, {}, action);
+  if (!level) return;
+  request_get(arguments[1], *level, Rendering::kCausal, connection, action,
+              node::ValueKind::kCausal);
 }
 
 void set_causal(const Arguments& arguments, Connection& connection, Action& action) {
@@ -52,26 +51,34 @@ void set_causal(const Arguments& arguments, Connection& connection, Action& acti
                             action);
       }
       put.values.emplace_back(arguments[i + 1]);
+    } else if (equals_word(arguments[i], "LEVEL")) {
+      const auto level = parse_level(arguments[i + 1], false, action);
+      if (!level) return;
+      put.level = *level;
     } else {
       is_understood = equals_word(arguments[i], "CONTEXT") && !std::exchange(has_context, true);
       put.context = arguments[i + 1];
     }
   }
   if (!is_understood) {
-    return answer_error("ERR syntax error: TORC.SETV key value [AND value ...] [CONTEXT context]",
-                        action);
+    return answer_error(
+        "ERR syntax error: TORC.SETV key value [AND value ...] [CONTEXT context] [LEVEL level]",
+        action);
   }
-  request_causal_put(std::move(put), Rendering::kOk, action);
+  request_causal_put(std::move(put), Rendering::kKept, action);
 }
 
 void del_causal(const Arguments& arguments, Connection& connection, Action& action) {
   if (!check_key(arguments[1], action)) return;
   if (!equals_word(arguments[2], "CONTEXT")) {
-    return answer_error("ERR syntax error: TORC.DELV key CONTEXT context", action);
+    return answer_error("ERR syntax error: TORC.DELV key CONTEXT context [LEVEL level]", action);
   }
+  const auto level = level_option(arguments, 4, false, {}, action);
+  if (!level) return;
   request_causal_put({.key = connection.stored_key(arguments[1]),
                       .values = {},
-                      .context = std::string(arguments[3])},
+                      .context = std::string(arguments[3]),
+                      .level = *level},
                      Rendering::kExisted, action);
 }
 

@@ -122,6 +122,11 @@ void request(node::Request asked, Rendering rendering, Action& action);
 
 // An integer, or the action holds the error.
 std::optional<int64_t> parse_number(std::string_view text, Action& action);
+// Likewise a level.
+std::optional<node::Level> parse_level(std::string_view text, bool is_read, Action& action);
+// [LEVEL l] from argument number `from` to the end; `otherwise` if it is not there.
+std::optional<node::Level> level_option(const Arguments& arguments, size_t from, bool is_read,
+                                        node::Level otherwise, Action& action);
 // The patterns of the keys, and channels, that the user may see.
 node::VisibleKeys keys_of(const UserPtr& user);
 

@@ -14,25 +14,6 @@ namespace {
 constexpr int64_t kLevelCountMax = 255;
 constexpr int64_t kTimeMsMax = (int64_t{1} << 48) - 1;  // of a version
 
-// Returns nothing if the action holds an error.
-std::optional<node::Level> parse_level(std::string_view text, bool is_read, Action& action) {
-  if (equals_word(text, "ONE")) return node::Level{.kind = node::Level::kOne};
-  if (equals_word(text, "QUORUM")) return node::Level{.kind = node::Level::kQuorum};
-  if (equals_word(text, "LINEAR")) return node::Level{.kind = node::Level::kLinear};
-  if (equals_word(text, "ALL")) return node::Level{.kind = node::Level::kAll};
-  if (equals_word(text, "SLOPPY")) {
-    if (!is_read) return node::Level{.kind = node::Level::kSloppy};
-    answer_error("ERR the level 'sloppy' is for writes", action);
-    return std::nullopt;
-  }
-  const std::optional<int64_t> count = parse_integer(text);
-  if (!count || *count < 1 || *count > kLevelCountMax) {
-    answer_error("ERR a level is one, quorum, all, linear or a number of replicas", action);
-    return std::nullopt;
-  }
-  return node::Level{.kind = node::Level::kCount, .count = static_cast<uint8_t>(*count)};
-}
-
 std::string name_of(node::Level level) {
   switch (level.kind) {
     case node::Level::kOne:
@@ -49,17 +30,6 @@ std::string name_of(node::Level level) {
       break;
   }
   return std::to_string(level.count);
-}
-
-// [LEVEL l] from argument number `from` to the end; `otherwise` if it is not there.
-std::optional<node::Level> level_option(const Arguments& arguments, size_t from, bool is_read,
-                                        node::Level otherwise, Action& action) {
-  if (arguments.size() == from) return otherwise;
-  if (arguments.size() != from + 2 || !equals_word(arguments[from], "LEVEL")) {
-    answer_error("ERR syntax error: only LEVEL and a level may follow", action);
-    return std::nullopt;
-  }
-  return parse_level(arguments[from + 1], is_read, action);
 }
 
 // The steps of GET, and of PEXPIRETIME behind it.
@@ -86,6 +56,34 @@ void request_typed_set(node::PutRequest put, node::ValueType type, Action& actio
 }
 
 }  // namespace
+
+std::optional<node::Level> parse_level(std::string_view text, bool is_read, Action& action) {
+  if (equals_word(text, "ONE")) return node::Level{.kind = node::Level::kOne};
+  if (equals_word(text, "QUORUM")) return node::Level{.kind = node::Level::kQuorum};
+  if (equals_word(text, "LINEAR")) return node::Level{.kind = node::Level::kLinear};
+  if (equals_word(text, "ALL")) return node::Level{.kind = node::Level::kAll};
+  if (equals_word(text, "SLOPPY")) {
+    if (!is_read) return node::Level{.kind = node::Level::kSloppy};
+    answer_error("ERR the level 'sloppy' is for writes", action);
+    return std::nullopt;
+  }
+  const std::optional<int64_t> count = parse_integer(text);
+  if (!count || *count < 1 || *count > kLevelCountMax) {
+    answer_error("ERR a level is one, quorum, all, linear or a number of replicas", action);
+    return std::nullopt;
+  }
+  return node::Level{.kind = node::Level::kCount, .count = static_cast<uint8_t>(*count)};
+}
+
+std::optional<node::Level> level_option(const Arguments& arguments, size_t from, bool is_read,
+                                        node::Level otherwise, Action& action) {
+  if (arguments.size() == from) return otherwise;
+  if (arguments.size() != from + 2 || !equals_word(arguments[from], "LEVEL")) {
+    answer_error("ERR syntax error: only LEVEL and a level may follow", action);
+    return std::nullopt;
+  }
+  return parse_level(arguments[from + 1], is_read, action);
+}
 
 namespace handlers {
 

@@ -104,7 +104,7 @@ void request_blind_set(std::string key, const node::Outlook& outlook, node::Leve
 // The session runs the command on what the read finds. Its right to read is checked before.
 void request_read(const Command& command, const Arguments& arguments, std::string_view key,
                   Connection& connection, Action& action) {
-  const auto wanted = command.name == "TYPE" ? node::ValueKind::kAny : node::ValueKind::kPlain;
+  const auto wanted = command.group == "keyspace" ? node::ValueKind::kAny : node::ValueKind::kPlain;
   request_get(key, connection.read_level, Rendering::kCall, connection, action, wanted);
   action.call = {.command = command.value,
                  .words = node::pack_words(arguments),

@@ -30,7 +30,8 @@ void StoredCollection::expect_reply(Range range) {
 
 AtomicState StoredCollection::copy_of(Call& call, size_t word) {
   const AtomicState& state = call.key(word).state;
-  if (state.type == ValueType::kString || storage::generation_of(*state.value) == 0) return state;
+  if (!storage::is_collection(state.type) || storage::generation_of(*state.value) == 0)
+    return state;
   StoredCollection source(call, word, state.type);
   const auto elements = source.entries({0, source.map_->size()});
   return {tree::fresh_root(elements, call.keyspace.limits), state.expires_at_ms, state.type};
@@ -38,7 +39,7 @@ AtomicState StoredCollection::copy_of(Call& call, size_t word) {
 
 uint64_t StoredCollection::stored_bytes(Call& call, size_t word) {
   const AtomicState& state = call.key(word).state;
-  if (state.type == ValueType::kString || !storage::is_root(*state.value))
+  if (!storage::is_collection(state.type) || !storage::is_root(*state.value))
     return state.value->size();
   return state.value->size() + StoredCollection(call, word, state.type).map_->page_bytes();
 }

@@ -74,6 +74,7 @@ void mset(Call& call) {
   const bool only_new = call.is(0, "MSETNX");
   for (size_t i = 1; i < call.size(); i += 2) {
     if (only_new && call.exists(i)) return call.reply.integer(0);
+    if (call.key(i).state.type == ValueType::kCausal) call.fail(kCausalKey);
     if (call[i + 1].size() > kValueBytesMax) call.fail("TOOBIG a value has at most 16 MiB");
   }
   for (size_t i = 1; i < call.size(); i += 2) call.put(i, {.value = std::string(call[i + 1])});

@@ -44,10 +44,10 @@ TEST_CASE("causal commands: writes carry their context, and a deletion no value"
   CHECK(answer_to({"TORC.DELV", "k", "CONTEXT", "c0"}, node::PutReply{true}) == ":1\r\n");
 }
 
-TEST_CASE("causal commands: anything but a context is a syntax error") {
+TEST_CASE("causal commands: anything but a context or a level is an error") {
   Talk talk;
   CHECK(talk.say({"TORC.SETV", "k", "v", "c0"}).starts_with("-ERR syntax error"));
-  CHECK(talk.say({"TORC.SETV", "k", "v", "LEVEL", "one"}).starts_with("-ERR syntax error"));
+  CHECK(talk.say({"TORC.SETV", "k", "v", "LEVEL", "some"}).starts_with("-ERR a level is"));
   CHECK(talk.say({"TORC.SETV", "k", "v", "AND"}).starts_with("-ERR syntax error"));
   CHECK(talk.say({"TORC.SETV", "k", "v", "CONTEXT", "c0", "CONTEXT", "c0"})
             .starts_with("-ERR syntax error"));
@@ -61,14 +61,14 @@ TEST_CASE("causal commands: a context has a limit") {
   CHECK(talk.say({"TORC.DELV", "k", "CONTEXT", context}).starts_with("-TOOBIG a context"));
 }
 
-TEST_CASE("causal commands: TYPE and EXISTS take keys of both kinds") {
+TEST_CASE("causal commands: TYPE, EXISTS, TTL and MGET take keys of both kinds") {
   node::GetReply reply;
-  reply.found = reply.causal = true;
+  reply.found = true;
+  reply.type = node::ValueType::kCausal;
   CHECK(answer_to({"TYPE", "k"}, reply) == "+causal\r\n");
-  for (const char* name : {"TYPE", "EXISTS"}) {
+  for (const char* name : {"TYPE", "EXISTS", "TTL", "MGET"}) {
     CHECK(std::get<node::GetRequest>(request_of({name, "k"})).wanted == node::ValueKind::kAny);
   }
-  CHECK(std::get<node::GetRequest>(request_of({"MGET", "k"})).wanted == node::ValueKind::kPlain);
 }
 
 }  // namespace

@@ -1,0 +1,110 @@
+// Causal keys below a majority: writes on both sides of a partition, and what becomes of their log.
+#include <algorithm>
+#include <chrono>
+
+#include "storage/causal.h"
+#include "storage/key_codec.h"
+#include "tests/scenarios/causal_story.h"
+
+namespace torc::sim {
+namespace {
+
+using std::chrono::seconds;
+
+struct CartStory : CausalStory {
+  explicit CartStory(size_t nodes = 3)
+      : CausalStory(ClusterOptions{
+            .nodes = nodes, .repair = {.pass_interval = seconds(5), .purge_age = seconds(6)}}) {}
+
+  std::string write(size_t i, node::Level::Kind level, const std::string& value,
+                    const std::string& context = "") {
+    node::CausalPutRequest request = putv("cart", value, context);
+    request.level.kind = level;
+    return heard(call(i, std::move(request)));
+  }
+  node::CausalReply look(size_t i) {
+    return std::get<node::CausalReply>(
+        *call(i, node::GetRequest{"cart", {.kind = node::Level::kOne}, node::ValueKind::kCausal}));
+  }
+  node::OwnersReply owners() {
+    return std::get<node::OwnersReply>(*call(0, node::OwnersRequest{"cart"}));
+  }
+  size_t logged(size_t i) {
+    const std::string held =
+        node(i).disk().read(storage::data_key(owners().partition, "cart")).value_or("");
+    return storage::log_of(storage::RecordView::parse(held)->causal).updates.size();
+  }
+  // Long enough for purges, too.
+  Values after_healing() {
+    heal_network();
+    settle();
+    run_for(seconds(40));
+    Values values = getv(0, "cart").values;
+    std::ranges::sort(values);
+    return values;
+  }
+};
+
+TEST_CASE("always writable: each side reads its own writes, and both stay") {
+  CartStory story;
+  CHECK(story.write(0, node::Level::kAll, "old") == "OK");
+  story.isolate(0);
+  CHECK(story.write(0, node::Level::kOne, "a", story.look(0).context) == "OK");
+  CHECK(story.write(0, node::Level::kOne, "b", story.look(0).context) == "OK");
+  CHECK(story.write(0, node::Level::kOne, "c") == "OK");
+  CHECK(story.look(0).values == Values{"b", "c"});
+  CHECK(story.setv(1, "cart", "d", story.getv(1, "cart").context) == "OK");
+  CHECK(story.after_healing() == Values{"b", "c", "d"});
+}
+
+TEST_CASE("always writable: DEL and a lifetime end only the values that they have seen") {
+  for (const bool expires : {false, true}) {
+    CartStory story;
+    CHECK(story.write(0, node::Level::kOne, "old") == "OK");
+    story.run_for(seconds(1));
+    story.isolate(0);
+    CHECK(story.write(0, node::Level::kOne, "new") == "OK");
+    node::AtomicRequest expire{.key = "cart", .command = {}};
+    pb::AtomicStep& step = *expire.command.add_steps();
+    step.set_kind(pb::AtomicStep::EXPIRE);
+    step.set_expires_in_ms(1000);
+    story.call(1, expires ? node::Request(expire) : delete_request("cart"));
+    story.run_for(seconds(40));
+    CHECK(story.getv(1, "cart").values.empty());
+    CHECK(story.after_healing() == Values{"new"});
+  }
+}
+
+TEST_CASE("always writable: stand-ins hand over every write of a key, once") {
+  CartStory story(6);
+  std::vector<size_t> others{0, 1, 2, 3, 4, 5};
+  for (const auto& owner : story.owners().owners)
+    std::erase(others, std::stoul(owner.name.substr(1)) - 1);
+  story.partition(others);
+  story.run_for(seconds(20));
+  CHECK(story.write(others[0], node::Level::kSloppy, "a") == "OK");
+  CHECK(story.write(others[0], node::Level::kSloppy, "b") == "OK");
+  story.run_for(seconds(40));
+  CHECK(story.after_healing() == Values{"a", "b"});
+}
+
+TEST_CASE("always writable: the log is trimmed, but not while an owner is away") {
+  CartStory story;
+  story.isolate(0);
+  CHECK(story.write(0, node::Level::kOne, "alone") == "OK");
+  const auto go_on = [&story] {
+    for (int i = 0; i < 150; ++i) {
+      CHECK(story.write(1, node::Level::kOne, "busy", story.getv(1, "cart").context) == "OK");
+      story.run_for(std::chrono::milliseconds(300));
+    }
+  };
+  go_on();
+  CHECK(story.logged(1) == 150);
+  CHECK(story.after_healing() == Values{"alone", "busy"});
+  go_on();
+  CHECK(story.logged(1) < 120);
+  CHECK(story.after_healing() == Values{"busy"});
+}
+
+}  // namespace
+}  // namespace torc::sim
