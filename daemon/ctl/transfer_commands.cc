@@ -91,8 +91,9 @@ Outcome salvage_keys(const std::string& dir, bool ignores_lead) {
     if (key.is_script) return sink(script_piece(key.values.front()));
     std::optional<long long> at_ms;
     if (key.expires_at_ms != 0) at_ms = static_cast<long long>(key.expires_at_ms);
-    return give_key({.key = std::string(key.key), .type = std::string(key.type_name())},
-                    key.elements(), at_ms, sink);
+    KeyPiece head{.key = std::string(key.key), .type = std::string(key.type_name())};
+    head.database = key.database;
+    return give_key(std::move(head), key.elements(), at_ms, sink);
   });
   done.dump.finish();
   constexpr const char* kCaveat =

@@ -10,7 +10,7 @@ import multiprocessing
 import random
 import time
 
-from . import faults, helper, history, load
+from . import faults, helper, history, load, network_faults, process_faults
 from .final_reads import read_all, stale_copies
 from .observer import Observer
 from .workloads import Workloads
@@ -193,7 +193,8 @@ class Run:
             process = helper.start(load.run, number, share, self.options.keys, self.options.seed, self.options.levels,
                                    theirs, path)
             self._loaders.append((process, ours, path))
-        self.workloads = Workloads(self.options.seed, self.began, self._folder)
+        keeps_disks = {name for name, *_ in (*process_faults.TABLE, *network_faults.TABLE)}
+        self.workloads = Workloads(self.options.seed, self.began, self._folder, not keeps_disks.issuperset(self.options.faults))
         self._tell_targets()
 
     def _tell_targets(self):

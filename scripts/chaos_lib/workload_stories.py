@@ -3,7 +3,7 @@
 from collections import Counter
 from collections.abc import Iterable, Iterator
 
-from . import limiter, medley_stories, script_lock, several_keys, transfers, workloads
+from . import carts, limiter, medley_stories, script_lock, several_keys, transfers, workloads
 from .history import OK, REFUSED, UNKNOWN
 from .transfers import ONCE, ORDER, OVERDRAWN, SUM
 from .workload import SECOND, Call, Violation
@@ -118,6 +118,12 @@ def _row_stories() -> Iterator[Story]:
         yield f"an MSET {what}", several_keys.check(history, []), [several_keys.TORN] * is_wrong
 
 
+def _cart_stories() -> Iterator[Story]:
+    added = [carts.Addition("cart", 1, "one", _call(1)), carts.Addition("cart", 2, "sloppy", _call(2, outcome=UNKNOWN))]
+    yield "a cart keeps what was acknowledged", carts.check(added, {"cart": {1}}), []
+    yield "a cart loses an item", carts.check(added, {"cart": {2}}), [carts.KEPT]
+
+
 def _service_stories() -> Iterator[Story]:
     workload = transfers.Transfers()
     everything = Counter(workload.MUST_SUCCEED)
@@ -130,4 +136,4 @@ def _service_stories() -> Iterator[Story]:
 
 def stories() -> list[Story]:
     return [*_lock_stories(), *_limiter_stories(), *_transfer_stories(), *medley_stories.stories(), *_chain_stories(),
-            *_row_stories(), *_service_stories()]
+            *_row_stories(), *_cart_stories(), *_service_stories()]

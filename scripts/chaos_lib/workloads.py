@@ -1,4 +1,4 @@
-"""Workloads: the process that runs the lock, the limiter, the transfers, the medley and several keys beside the load, and checks them."""
+"""Workloads: the process that runs the lock, the limiter, the transfers, the medley, several keys and the carts beside the load, and checks them."""
 
 import multiprocessing
 import os
@@ -11,15 +11,15 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import NamedTuple
 
-from . import helper, limiter, medley, script_lock, several_keys, transfers
+from . import carts, helper, limiter, medley, script_lock, several_keys, transfers
 from .history import OK
 from .workload import Call, Session, Targets, Violation, Workload
 
 FORGOTTEN = "forgotten"
 IDLE = "idle"
-PROMISES = script_lock.PROMISES | limiter.PROMISES | transfers.PROMISES | medley.PROMISES | several_keys.PROMISES | {
+PROMISES = script_lock.PROMISES | limiter.PROMISES | transfers.PROMISES | medley.PROMISES | several_keys.PROMISES | carts.PROMISES | {
     FORGOTTEN: "a script that was loaded once is known at every daemon",
-    IDLE: "the lock, the limiter, the transfers, the medley and the pipelines get work done",
+    IDLE: "the lock, the limiter, the transfers, the medley, the pipelines and the carts get work done",
 }
 
 PAUSE_SECONDS_MAX = 0.1  # between two turns of a client
@@ -33,7 +33,8 @@ class Result(NamedTuple):
 class Workloads:
     """The run's side of the process. Its clients begin when they are told of daemons."""
 
-    def __init__(self, seed: int, began: float, folder: Path) -> None:
+    def __init__(self, seed: int, began: float, folder: Path, may_lose_disks: bool) -> None:
+        self._may_lose_disks = may_lose_disks
         self._pipe, theirs = multiprocessing.Pipe()
         self._process = helper.start(self._serve, theirs, seed, int(began * 1e9), folder)
         theirs.close()
@@ -60,7 +61,7 @@ class Workloads:
     def _serve(self, pipe: Connection, seed: int, began: int, folder: Path) -> None:
         self._pipe.close()
         workloads: list[Workload] = [script_lock.ScriptLock(), limiter.Limiter(), transfers.Transfers(), medley.Medley(),
-                                     several_keys.SeveralKeys()]
+                                     several_keys.SeveralKeys(), carts.Carts(self._may_lose_disks)]
         sessions = {each: [Session(began, random.Random(f"{seed} {each.NAME} {client}")) for client in range(each.CLIENTS)]
                     for each in workloads}
         clients = [(workload, session) for workload, mine in sessions.items() for session in mine]

@@ -13,6 +13,7 @@
 
 #include "daemon/ctl/ring_check.h"
 #include "storage/collection.h"
+#include "storage/databases.h"
 #include "storage/engine.h"
 #include "storage/joined_copies.h"
 
@@ -25,6 +26,7 @@ struct BackupKey {
   uint64_t expires_at_ms = 0;         // since the Unix epoch; 0: never
   storage::ValueType type = storage::ValueType::kString;
   bool is_script = false;  // no key: the value is its text
+  storage::Database database = 0;
 
   // As the command TYPE names it; and the values, or what HSET or the like take to make it.
   std::string_view type_name() const { return is_causal ? "causal" : storage::name_of(type); }

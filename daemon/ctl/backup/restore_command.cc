@@ -36,7 +36,8 @@ constexpr long long kHeadStartMs = 10'000;
 
 using Command = std::vector<std::string>;
 
-std::expected<bool, std::string> is_empty(Client& client) {
+std::expected<bool, std::string> is_empty(Client& client, storage::Database database) {
+  if (const auto chosen = client.select(database); !chosen) return std::unexpected(chosen.error());
   std::string cursor = "0";
   do {
     const auto page = client.ask({"SCAN", cursor, "COUNT", "1000"});
@@ -82,51 +83,17 @@ class Restorer {
     }
     for (const std::string& value : key.values) bytes_ += value.size();
     bytes_ += key.key.size();
-    group_.push_back(
-        {std::string(key.key), key.is_causal, key.values, key.expires_at_ms, key.type});
-    const bool is_full = group_.size() >= kWrittenAtOnce || bytes_ >= kWrittenBytesAtOnce;
+    std::vector<Key>& group = groups_[key.database];
+    group.push_back({std::string(key.key), key.is_causal, key.values, key.expires_at_ms, key.type});
+    const bool is_full = group.size() >= kWrittenAtOnce || bytes_ >= kWrittenBytesAtOnce;
     return is_full ? flush() : Outcome();
   }
 
   Outcome flush() {
-    if (group_.empty()) return {};
-    const auto now_ms = fetch_time_ms(client_);
-    if (!now_ms) return std::unexpected(now_ms.error());
-    const auto types = types_of(group_);
-    if (!types) return std::unexpected(types.error());
-    ExpiryLead lead(client_);
-    std::vector<Command> writes;
-    std::vector<Key> written;
-    for (size_t i = 0; i < group_.size(); ++i) {
-      Key& key = group_[i];
-      if (key.has_expired(*now_ms)) {
-        ++expired_;
-        continue;
-      }
-      key.is_there = (*types)[i] != "none";
-      if (key.is_there && !overwrites_) {
-        ++kept_;
-        continue;
-      }
-      if (key.is_there && key.is_causal != ((*types)[i] == "causal")) {
-        if (Outcome removed = remove(key.key, !key.is_causal); !removed) return removed;
-      }
-      const auto at_ms =
-          key.expires_at_ms == 0 ? 0LL : lead.added_to(static_cast<long long>(key.expires_at_ms));
-      if (!at_ms) return std::unexpected(at_ms.error());
-      writes.push_back(write_of(key, *now_ms, *at_ms));
-      written.push_back(std::move(key));
+    for (auto& [database, group] : std::exchange(groups_, {})) {
+      if (Outcome chosen = client_.select(database); !chosen) return chosen;
+      if (Outcome done = flush(std::move(group)); !done) return done;
     }
-    group_.clear();
-    bytes_ = 0;
-    if (const Outcome done = write(std::move(writes)); !done) return done;
-    std::erase_if(written, [this](const Key& key) { return refused_.contains(key.key); });
-    if (overwrites_) {
-      count_overwritten(written);
-    } else if (const Outcome done = count(written); !done) {
-      return done;
-    }
-    show_progress();
     return {};
   }
 
@@ -154,7 +121,7 @@ class Restorer {
   // An error unless the cluster has all that has not expired.
   Outcome report_missing() const {
     for (const auto& [key, why] : refused_) {
-      print("not restored: " + quoted_word(key) + ": " + why + "\n", stderr);
+      print("not restored: " + quoted_word(storage::plain_name(key)) + ": " + why + "\n", stderr);
     }
     if (refused_.size() + deleted_ + refused_scripts_ == 0) return {};
     return std::unexpected(
@@ -177,6 +144,54 @@ class Restorer {
       return expires_at_ms != 0 && expires_at_ms <= static_cast<uint64_t>(now_ms);
     }
   };
+
+  // Into the database of the client.
+  Outcome flush(std::vector<Key> group) {
+    const auto now_ms = fetch_time_ms(client_);
+    if (!now_ms) return std::unexpected(now_ms.error());
+    const auto types = types_of(group);
+    if (!types) return std::unexpected(types.error());
+    ExpiryLead lead(client_);
+    std::vector<Command> writes;
+    std::vector<Command> expiries;  // of causal keys
+    std::vector<Key> written;
+    for (size_t i = 0; i < group.size(); ++i) {
+      Key& key = group[i];
+      if (key.has_expired(*now_ms)) {
+        ++expired_;
+        continue;
+      }
+      key.is_there = (*types)[i] != "none";
+      if (key.is_there && !overwrites_) {
+        ++kept_;
+        continue;
+      }
+      if (key.is_there && key.is_causal != ((*types)[i] == "causal")) {
+        if (Outcome removed = write({Command{"DEL", key.key}}); !removed) return removed;
+      }
+      const auto at_ms =
+          key.expires_at_ms == 0 ? 0LL : lead.added_to(static_cast<long long>(key.expires_at_ms));
+      if (!at_ms) return std::unexpected(at_ms.error());
+      writes.push_back(write_of(key, *now_ms, *at_ms));
+      if (key.is_causal && *at_ms != 0)
+        expiries.push_back({"PEXPIREAT", key.key, std::to_string(*at_ms)});
+      written.push_back(std::move(key));
+    }
+    bytes_ = 0;
+    if (const Outcome done = write(std::move(writes)); !done) return done;
+    std::erase_if(expiries, [this](const Command& one) { return of_other_kind_.contains(one[1]); });
+    if (const Outcome done = write(std::move(expiries)); !done) return done;
+    std::erase_if(written, [this](const Key& key) {
+      return refused_.contains(storage::stored_key(client_.database(), key.key));
+    });
+    if (overwrites_) {
+      count_overwritten(written);
+    } else if (const Outcome done = count(written); !done) {
+      return done;
+    }
+    show_progress();
+    return {};
+  }
 
   Outcome load(const std::string& script) {
     const auto replies = ask_with_retries(client_, {{"SCRIPT", "LOAD", script}});
@@ -235,24 +250,12 @@ class Restorer {
     of_other_kind_.clear();
   }
 
-  // No write turns a causal key into an ordinary one, or the reverse.
-  Outcome remove(const std::string& key, bool is_causal) {
-    std::vector<Command> deletion{Command{is_causal ? "TORC.DELV" : "DEL", key}};
-    if (Outcome seen = set_contexts(deletion); !seen) return seen;
-    if (is_causal && deletion.front().size() == 2) return {};  // it is an ordinary key by now
-    const auto replies = ask_with_retries(client_, views_of(deletion));
-    if (!replies) return std::unexpected(replies.error());
-    const redisReply& reply = *replies->front();
-    if (reply.type != REDIS_REPLY_ERROR || text_of(reply).starts_with("WRONGTYPE")) return {};
-    return std::unexpected(std::string(text_of(reply)));
-  }
-
   // Has the commands on causal keys replace the values that these have now.
   Outcome set_contexts(std::vector<Command>& commands) {
     std::vector<Command*> causal;
     std::vector<Command> questions;
     for (Command& command : commands) {
-      if (command.front() != "TORC.SETV" && command.front() != "TORC.DELV") continue;
+      if (command.front() != "TORC.SETV") continue;
       causal.push_back(&command);
       questions.push_back({"TORC.GETV", command[1]});
     }
@@ -266,7 +269,7 @@ class Restorer {
         return std::unexpected(std::string(text_of(reply)));
       }
       Command& command = *causal[i];
-      const size_t at = command.front() == "TORC.SETV" ? 3 : 2;
+      const size_t at = 3;
       if (at == command.size() || command[at] != "CONTEXT")
         command.insert(command.begin() + static_cast<std::ptrdiff_t>(at), {"CONTEXT", ""});
       command[at + 1] = text_of(*reply.element[0]);
@@ -313,7 +316,7 @@ class Restorer {
         }
         if (commands[i].front() == "TORC.SETV" && is_beyond_limits(commands[i], words)) {
           if (is_oversize(commands[i])) {
-            refused_.emplace(commands[i][1], words);
+            refused_.emplace(storage::stored_key(client_.database(), commands[i][1]), words);
           } else {
             failed.push_back(std::move(commands[i]));
             failed.back().emplace_back("OVERSIZE");
@@ -361,8 +364,8 @@ class Restorer {
   Client& client_;
   const bool overwrites_;
   const std::optional<node::Glob> pattern_;
-  std::vector<Key> group_;
-  size_t bytes_ = 0;  // of the group
+  std::map<storage::Database, std::vector<Key>> groups_;
+  size_t bytes_ = 0;  // of these
   size_t restored_ = 0;
   size_t replaced_ = 0;  // of these
   size_t kept_ = 0;
@@ -396,9 +399,11 @@ Outcome restore(Client& client, const RestoreOptions& options) {
     if (status->value("cluster_id", std::string()) == backup->cluster_id()) {
       return std::unexpected(std::string("this is the cluster that the backup is of") + kAdvice);
     }
-    const auto empty = is_empty(client);
-    if (!empty) return std::unexpected(empty.error());
-    if (!*empty) return std::unexpected(std::string("the cluster holds data") + kAdvice);
+    for (storage::Database database = 0; database < storage::kDatabases; ++database) {
+      const auto empty = is_empty(client, database);
+      if (!empty) return std::unexpected(empty.error());
+      if (!*empty) return std::unexpected(std::string("the cluster holds data") + kAdvice);
+    }
   }
   const uint64_t lead_ms = options.ignores_lead ? 0 : backup->lead_ms();
   print(lead_warning(lead_ms, "restore into an empty cluster with --ignore-lead"), stderr);

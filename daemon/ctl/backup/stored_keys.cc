@@ -11,7 +11,7 @@
 namespace torc::ctl {
 
 StoredKeys::Outcome StoredKeys::add(std::string_view key, const storage::RecordView& record) {
-  if (storage::is_reserved(key)) {
+  if (storage::is_internal(key)) {
     if ((storage::is_decision_key(key) || storage::is_old_decision_key(key)) && is_key(record))
       decisions_.emplace(key, record.value);
     return {};
@@ -24,8 +24,11 @@ StoredKeys::Outcome StoredKeys::add(std::string_view key, const storage::RecordV
   if (!record.has_siblings()) return visit(key, record.value, record.type, record.expires_at());
   auto causal = storage::CausalValue::parse(record.causal);
   if (!causal) return std::unexpected(causal.error().message());
-  BackupKey found{.key = key, .is_causal = true};
-  for (auto& sibling : causal->siblings) found.values.push_back(std::move(sibling.value));
+  BackupKey found{
+      .key = storage::plain_name(key), .is_causal = true, .database = storage::database_of(key)};
+  if (const uint64_t at_ms = record.expires_at(); at_ms != 0)
+    found.expires_at_ms = at_ms - std::min(at_ms - 1, lead_ms_);
+  for (auto& sibling : causal->current()) found.values.push_back(std::move(sibling.value));
   return visitor_(found);
 }
 
@@ -47,8 +50,11 @@ StoredKeys::Outcome StoredKeys::visit(std::string_view key, std::string_view val
   if (!storage::is_well_formed(type, value))
     return std::unexpected("a stored collection is malformed");
   if (expires_at_ms != 0) expires_at_ms -= std::min(expires_at_ms - 1, lead_ms_);
-  return visitor_(
-      {.key = key, .values = {std::string(value)}, .expires_at_ms = expires_at_ms, .type = type});
+  return visitor_({.key = storage::plain_name(key),
+                   .values = {std::string(value)},
+                   .expires_at_ms = expires_at_ms,
+                   .type = type,
+                   .database = storage::database_of(key)});
 }
 
 }  // namespace torc::ctl

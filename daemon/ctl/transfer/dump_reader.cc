@@ -111,7 +111,14 @@ class DumpReader {
       if (adds_to(peek(), command.words[1])) return read_compound(command.line, true);
       if (is_broken()) return {};
     }
-    return sink_(piece_of_command(std::move(command), database_));
+    KeyPiece piece = piece_of_command(std::move(command), database_);
+    if (piece.type == "causal" && is_on_key(peek(), "pexpireat", piece.key)) {
+      if (const auto at_ms = time_of_pexpireat(*peek())) {
+        piece.expires_at_ms = *at_ms;
+        take();
+      }
+    }
+    return sink_(std::move(piece));
   }
 
   // It is never skipped: the keys behind it would replace those of another database.

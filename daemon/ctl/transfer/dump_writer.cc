@@ -13,6 +13,8 @@ void DumpWriter::add(const KeyPiece& piece) {
   if (!piece.is_compound()) {
     for (const Words& words : piece.commands)
       print(format_command(WordViews(words.begin(), words.end())));
+    if (piece.expires_at_ms)
+      print(format_command({"PEXPIREAT", piece.key, std::to_string(*piece.expires_at_ms)}));
     return;
   }
   const std::string name = piece.is_first && piece.is_last ? piece.key : piece.staging_key();

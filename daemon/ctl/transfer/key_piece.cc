@@ -106,6 +106,7 @@ Outcome give_key(KeyPiece head, Words elements, std::optional<long long> expires
   if (expires_at_ms && head.type == "string") {
     command.insert(command.end(), {"PXAT", std::to_string(*expires_at_ms)});
   }
+  if (head.type == "causal") head.expires_at_ms = expires_at_ms;
   return sink(std::move(head));
 }
 

@@ -49,7 +49,7 @@ struct KeyPiece {
   uint64_t line = 0;  // where the key begins in a dump
 
   // Of the last piece:
-  std::optional<long long> expires_at_ms{};  // of a collection or stream; a SET has its own PXAT
+  std::optional<long long> expires_at_ms{};  // a SET has its own PXAT instead
   bool is_abandoned = false;                 // the earlier pieces do not count
   std::string flaw{};                        // why the key cannot be copied; it is abandoned, too
   std::string lack{};                        // what the copy of the key is without

@@ -329,7 +329,7 @@ KeyReader::Commands KeyReader::commands_for(const KeyContent& content) const {
   // a break, so the content is of one moment with one of these expiries, and both must agree.
   if (server_ == Server::kRedis) return {expiry, command_to_read(key, content.type), expiry};
   if (content.type == "string") return {{"TORC.GET", key, "WITHEXPIRY"}};
-  if (content.type == "causal") return {{"TORC.GETV", key}};
+  if (content.type == "causal") return {WordViews{"TORC.GETV", key}, expiry};
   return {{"MULTI"}, command_to_read(key, content.type), expiry, {"EXEC"}};
 }
 
@@ -343,9 +343,10 @@ void KeyReader::take(std::span<const Reply> replies, KeyContent& content) const 
   if (server_ == Server::kRedis) {
     if (replies.front()->integer == last.integer) take_value(*replies[1], last, content);
   } else if (content.type == "causal") {
-    for (size_t i = 1; i < last.elements; ++i) {  // behind the context
-      content.elements.emplace_back(text_of(*last.element[i]));
+    for (size_t i = 1; i < replies[0]->elements; ++i) {  // behind the context
+      content.elements.emplace_back(text_of(*replies[0]->element[i]));
     }
+    content.expires_at_ms = last.integer;
     content.state = content.elements.empty() ? KeyState::kGone : KeyState::kFound;
   } else if (last.elements == 2) {
     take_value(*last.element[0], *last.element[1], content);

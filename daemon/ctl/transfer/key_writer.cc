@@ -201,8 +201,11 @@ std::vector<WordViews> KeyWriter::fill(Write& write) {
   const KeyPiece& piece = write.piece;
   if (!write.error.empty() || piece.is_abandoned) return {};
   if (piece.type == "none") return {WordViews{"DEL", piece.key}};
-  if (!piece.is_compound())
-    return {WordViews(piece.commands.front().begin(), piece.commands.front().end())};
+  if (!piece.is_compound()) {
+    const WordViews set(piece.commands.front().begin(), piece.commands.front().end());
+    if (!piece.expires_at_ms) return {set};
+    return {set, WordViews{"PEXPIREAT", piece.key, keep(std::to_string(*piece.expires_at_ms))}};
+  }
   const std::string_view name =
       write.is_staged ? keep(piece.staging_key()) : std::string_view(piece.key);
   std::vector<WordViews> commands = {WordViews{"MULTI"}};
