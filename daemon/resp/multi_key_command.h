@@ -17,9 +17,6 @@ namespace torc::resp {
 
 struct Connection;
 
-// Such a level promises no moment, and a transaction would need a majority.
-bool is_weak(node::Level level);
-
 class MultiKeyCommand {
  public:
   enum class Verb : uint8_t { kGet, kExists, kSet, kDelete, kWatch };
@@ -56,7 +53,7 @@ class MultiKeyCommand {
   size_t end_of_step(const Arguments& arguments) const;
   Part next_step(const Arguments& arguments, size_t end, Connection& connection);
   void name_singles(const Arguments& arguments, size_t end);
-  Part next_single(const Arguments& arguments);
+  Part next_single(const Arguments& arguments, const Connection& connection);
 
   Verb verb_ = Verb::kGet;
   node::Level level_{};

@@ -51,7 +51,7 @@ void render_value(node::GetReply& reply, ReplyWriter& writer) {
   }
 }
 
-bool is_collection(const node::GetReply& read) {
+bool is_other_type(const node::GetReply& read) {
   return read.found && read.type != node::ValueType::kString;
 }
 
@@ -79,11 +79,11 @@ void render(Rendering rendering, node::Reply& reply, ReplyWriter writer) {
     }
     case Rendering::kValue: {
       auto& read = std::get<node::GetReply>(reply);
-      return is_collection(read) ? writer.error(node::kWrongType) : render_value(read, writer);
+      return is_other_type(read) ? writer.error(node::kWrongType) : render_value(read, writer);
     }
     case Rendering::kValueAndExpiry: {
       auto& read = std::get<node::GetReply>(reply);
-      if (is_collection(read)) return writer.error(node::kWrongType);
+      if (is_other_type(read)) return writer.error(node::kWrongType);
       writer.array(2);
       render_value(read, writer);
       return writer.integer(!read.found ? -2 : read.expires_at_ms == 0 ? -1 : read.expires_at_ms);
@@ -104,7 +104,7 @@ void render(Rendering rendering, node::Reply& reply, ReplyWriter writer) {
         writer.bulk(std::to_string(scan.cursor) + (scan.after ? ":" + *scan.after : ""));
       }
       writer.array(scan.keys.size());
-      for (const std::string& key : scan.keys) writer.bulk(key);
+      for (const std::string& key : scan.keys) writer.bulk(storage::plain_name(key));
       return;
     }
     case Rendering::kNumber:
@@ -124,9 +124,11 @@ void render(Rendering rendering, node::Reply& reply, ReplyWriter writer) {
     case Rendering::kHotKeys:
       writer.array(as<node::HotKeysReply>(reply).keys.size());
       for (const auto& [key, per_second] : as<node::HotKeysReply>(reply).keys) {
-        writer.array(2);
-        writer.bulk(key);
+        const node::Database database = storage::database_of(key);
+        writer.array(database == 0 ? 2 : 3);
+        writer.bulk(storage::plain_name(key));
         writer.integer(static_cast<int64_t>(per_second));
+        if (database != 0) writer.integer(database);
       }
       return;
     case Rendering::kCausal: {
@@ -144,7 +146,6 @@ void render(Rendering rendering, node::Reply& reply, ReplyWriter writer) {
 void render_call(ReadCall call, node::Reply& reply, ReplyWriter writer) {
   if (const auto* error = std::get_if<node::ErrorReply>(&reply)) return writer.error(*error);
   auto& read = std::get<node::GetReply>(reply);
-  if (read.found && read.causal) return writer.simple("causal");  // only TYPE takes such a key
   node::Key key;
   if (read.found) {
     key.state = {.value = std::move(read.record.erase(0, read.value_offset)),
@@ -204,7 +205,7 @@ void Gather::take(Rendering part, node::Reply& reply, std::string& out, Protocol
       ++values_taken_;
       ReplyWriter writer(is_streaming() ? out : values_, protocol);
       auto& read = std::get<node::GetReply>(reply);
-      return is_collection(read) ? writer.null() : render_value(read, writer);
+      return is_other_type(read) ? writer.null() : render_value(read, writer);
     }
     case Rendering::kPartFound:
     case Rendering::kPartExisted:

@@ -3,7 +3,7 @@
 from collections import Counter
 from collections.abc import Iterable, Iterator
 
-from . import large_collections, limiter, medley_stories, script_lock, several_keys, transfers, workloads
+from . import carts, large_collections, limiter, medley_stories, script_lock, several_keys, transfers, workloads
 from .history import OK, REFUSED, UNKNOWN
 from .transfers import ONCE, ORDER, OVERDRAWN, SUM
 from .workload import SECOND, Call, Violation
@@ -125,6 +125,12 @@ def _element_stories() -> Iterator[Story]:
         yield f"a long list {what}", large_collections.check("list", ["a", "b", "c"], read), [large_collections.ELEMENTS] * is_wrong
 
 
+def _cart_stories() -> Iterator[Story]:
+    added = [carts.Addition("cart", 1, "one", _call(1)), carts.Addition("cart", 2, "sloppy", _call(2, outcome=UNKNOWN))]
+    yield "a cart keeps what was acknowledged", carts.check(added, {"cart": {1}}), []
+    yield "a cart loses an item", carts.check(added, {"cart": {2}}), [carts.KEPT]
+
+
 def _service_stories() -> Iterator[Story]:
     workload = transfers.Transfers()
     everything = Counter(workload.MUST_SUCCEED)
@@ -137,4 +143,4 @@ def _service_stories() -> Iterator[Story]:
 
 def stories() -> list[Story]:
     return [*_lock_stories(), *_limiter_stories(), *_transfer_stories(), *medley_stories.stories(), *_chain_stories(),
-            *_row_stories(), *_element_stories(), *_service_stories()]
+            *_row_stories(), *_cart_stories(), *_element_stories(), *_service_stories()]

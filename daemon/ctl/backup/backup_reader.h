@@ -15,6 +15,7 @@
 #include "daemon/ctl/backup/stored_pages.h"
 #include "daemon/ctl/ring_check.h"
 #include "storage/collection.h"
+#include "storage/databases.h"
 #include "storage/engine.h"
 #include "storage/joined_copies.h"
 
@@ -30,7 +31,9 @@ struct BackupKey {
   // Where the pages are, if the value is a root.
   uint32_t partition = 0;
   std::span<const RecordLookup> stores{};
+  storage::Database database = 0;
 
+  std::string stored_key() const { return storage::stored_key(database, key); }
   // As the command TYPE names it.
   std::string_view type_name() const { return is_causal ? "causal" : storage::name_of(type); }
 };

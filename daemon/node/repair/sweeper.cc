@@ -89,7 +89,7 @@ void Sweeper::sweep_generations(const storage::Leftovers& leftovers, uint64_t ol
     leftover_ = swept_.emplace_back(key);
     const storage::Generation generation = storage::generation_of_page(key);
     const auto judge = [this, generation](const GetReply& root) {
-      if (!root.found || root.type == ValueType::kString ||
+      if (!root.found || !storage::is_collection(root.type) ||
           storage::generation_of(root.value()) != generation.id) {
         dead_.insert(generation);
       }

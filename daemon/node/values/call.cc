@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "daemon/node/values/other_keys.h"
 #include "storage/tree/layout.h"
 
 namespace torc::node {
@@ -62,8 +63,25 @@ double Call::score(size_t i, const char* error) {
   return number.value_or(0);
 }
 
+Database Call::database_at(size_t i) {
+  const int64_t number = integer(i);
+  if (number < 0 || number >= kDatabases) fail(kNoSuchDatabase);
+  return failed() ? 0 : static_cast<Database>(number);
+}
+
 Key& Call::key(size_t i) {
-  Key* const found = failed() ? nullptr : keyspace.find(arguments[i]);
+  return find_key(caller_.database, i);
+}
+
+Key& Call::key_in(Database database, size_t i) {
+  if (!failed()) fail(reach_key(database, arguments[i], caller_, keyspace));
+  return find_key(database, i);
+}
+
+Key& Call::find_key(Database database, size_t i) {
+  Key* const found = failed()        ? nullptr
+                     : database == 0 ? keyspace.find(arguments[i])
+                                     : keyspace.find(storage::stored_key(database, arguments[i]));
   if (found != nullptr) return *found;
   fail("ERR the command uses a key that it has not named");
   unknown_ = {};
@@ -74,7 +92,7 @@ std::string_view Call::value(size_t i, ValueType type) {
   const AtomicState& state = key(i).state;
   if (!state.value) return {};
   if (state.type == type) return *state.value;
-  fail(kWrongType);
+  fail(wrong_type_error(state.type));
   return {};
 }
 
@@ -104,19 +122,20 @@ void Call::replace(size_t i, ValueType type, CollectionWriter collection) {
   if (!is_void()) key(i).state.expires_at_ms = 0;
 }
 
-void Call::put(size_t i, AtomicState state) {
-  if (lacks_pages_) return;
-  Key& written = key(i);
+void Call::put(Key& written, AtomicState state) {
+  if (written.state.type == ValueType::kCausal && state.value && state.type != ValueType::kCausal)
+    fail(kCausalKey);
+  if (is_void()) return;
   if (state.value) keyspace.work += state.value->size() / kBytesPerWork;
   written.is_written |= state.value || written.state.value;
   written.state = std::move(state);
 }
 
-void Call::copy(size_t from, size_t to) {
+void Call::copy(size_t from, Key& to) {
   if (is_void()) return;
   const Key& source = key(from);
   put(to, source.state);
-  key(to).copied_from = source.key_of_pages();
+  to.copied_from = source.key_of_pages();
 }
 
 void Call::expect_listing(uint64_t bytes_min, uint64_t likely_bytes) {

@@ -112,7 +112,8 @@ TORC_HANDLER(backup);
 bool check_key(std::string_view key, Action& action);
 bool check_value(std::string_view value, Action& action, size_t other_bytes = 0);
 
-void request_get(std::string_view key, node::Level level, Rendering rendering, Action& action,
+void request_get(std::string_view key, node::Level level, Rendering rendering,
+                 const Connection& connection, Action& action,
                  node::ValueKind wanted = node::ValueKind::kPlain);
 // In a transaction: the command on values that has these words, in place of the one that was sent.
 void request_call(std::initializer_list<std::string_view> words, node::Level write_level,
@@ -121,6 +122,11 @@ void request(node::Request asked, Rendering rendering, Action& action);
 
 // An integer, or the action holds the error.
 std::optional<int64_t> parse_number(std::string_view text, Action& action);
+// Likewise a level.
+std::optional<node::Level> parse_level(std::string_view text, bool is_read, Action& action);
+// [LEVEL l] from argument number `from` to the end; `otherwise` if it is not there.
+std::optional<node::Level> level_option(const Arguments& arguments, size_t from, bool is_read,
+                                        node::Level otherwise, Action& action);
 // The patterns of the keys, and channels, that the user may see.
 node::VisibleKeys keys_of(const UserPtr& user);
 

@@ -14,25 +14,6 @@ namespace {
 constexpr int64_t kLevelCountMax = 255;
 constexpr int64_t kTimeMsMax = (int64_t{1} << 48) - 1;  // of a version
 
-// Returns nothing if the action holds an error.
-std::optional<node::Level> parse_level(std::string_view text, bool is_read, Action& action) {
-  if (equals_word(text, "ONE")) return node::Level{.kind = node::Level::kOne};
-  if (equals_word(text, "QUORUM")) return node::Level{.kind = node::Level::kQuorum};
-  if (equals_word(text, "LINEAR")) return node::Level{.kind = node::Level::kLinear};
-  if (equals_word(text, "ALL")) return node::Level{.kind = node::Level::kAll};
-  if (equals_word(text, "SLOPPY")) {
-    if (!is_read) return node::Level{.kind = node::Level::kSloppy};
-    answer_error("ERR the level 'sloppy' is for writes", action);
-    return std::nullopt;
-  }
-  const std::optional<int64_t> count = parse_integer(text);
-  if (!count || *count < 1 || *count > kLevelCountMax) {
-    answer_error("ERR a level is one, quorum, all, linear or a number of replicas", action);
-    return std::nullopt;
-  }
-  return node::Level{.kind = node::Level::kCount, .count = static_cast<uint8_t>(*count)};
-}
-
 std::string name_of(node::Level level) {
   switch (level.kind) {
     case node::Level::kOne:
@@ -49,17 +30,6 @@ std::string name_of(node::Level level) {
       break;
   }
   return std::to_string(level.count);
-}
-
-// [LEVEL l] from argument number `from` to the end; `otherwise` if it is not there.
-std::optional<node::Level> level_option(const Arguments& arguments, size_t from, bool is_read,
-                                        node::Level otherwise, Action& action) {
-  if (arguments.size() == from) return otherwise;
-  if (arguments.size() != from + 2 || !equals_word(arguments[from], "LEVEL")) {
-    answer_error("ERR syntax error: only LEVEL and a level may follow", action);
-    return std::nullopt;
-  }
-  return parse_level(arguments[from + 1], is_read, action);
 }
 
 // The steps of GET, and of PEXPIRETIME behind it.
@@ -86,6 +56,34 @@ void request_typed_set(node::PutRequest put, node::ValueType type, Action& actio
 }
 
 }  // namespace
+
+std::optional<node::Level> parse_level(std::string_view text, bool is_read, Action& action) {
+  if (equals_word(text, "ONE")) return node::Level{.kind = node::Level::kOne};
+  if (equals_word(text, "QUORUM")) return node::Level{.kind = node::Level::kQuorum};
+  if (equals_word(text, "LINEAR")) return node::Level{.kind = node::Level::kLinear};
+  if (equals_word(text, "ALL")) return node::Level{.kind = node::Level::kAll};
+  if (equals_word(text, "SLOPPY")) {
+    if (!is_read) return node::Level{.kind = node::Level::kSloppy};
+    answer_error("ERR the level 'sloppy' is for writes", action);
+    return std::nullopt;
+  }
+  const std::optional<int64_t> count = parse_integer(text);
+  if (!count || *count < 1 || *count > kLevelCountMax) {
+    answer_error("ERR a level is one, quorum, all, linear or a number of replicas", action);
+    return std::nullopt;
+  }
+  return node::Level{.kind = node::Level::kCount, .count = static_cast<uint8_t>(*count)};
+}
+
+std::optional<node::Level> level_option(const Arguments& arguments, size_t from, bool is_read,
+                                        node::Level otherwise, Action& action) {
+  if (arguments.size() == from) return otherwise;
+  if (arguments.size() != from + 2 || !equals_word(arguments[from], "LEVEL")) {
+    answer_error("ERR syntax error: only LEVEL and a level may follow", action);
+    return std::nullopt;
+  }
+  return parse_level(arguments[from + 1], is_read, action);
+}
 
 namespace handlers {
 
@@ -114,11 +112,11 @@ void consistency(const Arguments& arguments, Connection& connection, Action& act
   answer_ok(connection, action);
 }
 
-void owners(const Arguments& arguments, Connection&, Action& action) {
+void owners(const Arguments& arguments, Connection& connection, Action& action) {
   if (!check_key(arguments[1], action)) return;
   action.kind = Action::Kind::kRequest;
   action.rendering = Rendering::kOwners;
-  action.request = node::OwnersRequest{std::string(arguments[1])};
+  action.request = node::OwnersRequest{connection.stored_key(arguments[1])};
 }
 
 void ring(const Arguments&, Connection& connection, Action& action) {
@@ -142,7 +140,7 @@ void get_at(const Arguments& arguments, Connection& connection, Action& action) 
   if (connection.transaction.is_open)
     return queue_get(arguments[1], with_expiry, connection, action);
   request_get(arguments[1], *level, with_expiry ? Rendering::kValueAndExpiry : Rendering::kValue,
-              action);
+              connection, action);
 }
 
 // [LEVEL l] [PXAT ms] [AT ms] [TYPE t]
@@ -183,15 +181,15 @@ void set_at(const Arguments& arguments, Connection& connection, Action& action) 
     (is_expiry ? put.expires_at_ms : put.written_at_ms) = *ms;
   }
   if (!check_key(arguments[1], action) || !check_value(arguments[2], action)) return;
-  put.key = arguments[1];
+  put.key = connection.stored_key(arguments[1]);
   put.value = arguments[2];
   if (type != node::ValueType::kString) return request_typed_set(std::move(put), type, action);
   if (!connection.transaction.is_open || put.written_at_ms)  // EXEC refuses the latter
     return request(std::move(put), Rendering::kKept, action);
   if (!put.expires_at_ms)
-    return request_call({"SET", put.key, put.value}, put.level, connection, action);
-  request_call({"SET", put.key, put.value, "PXAT", std::to_string(*put.expires_at_ms)}, put.level,
-               connection, action);
+    return request_call({"SET", arguments[1], put.value}, put.level, connection, action);
+  request_call({"SET", arguments[1], put.value, "PXAT", std::to_string(*put.expires_at_ms)},
+               put.level, connection, action);
 }
 
 void del_at(const Arguments& arguments, Connection& connection, Action& action) {
@@ -200,7 +198,7 @@ void del_at(const Arguments& arguments, Connection& connection, Action& action) 
   if (connection.transaction.is_open)
     return request_call({"DEL", arguments[1]}, *level, connection, action);
   node::PutRequest put;
-  put.key = arguments[1];
+  put.key = connection.stored_key(arguments[1]);
   put.tombstone = true;
   put.level = *level;
   request(std::move(put), Rendering::kExisted, action);

@@ -13,6 +13,8 @@
 namespace torc::node::commands {
 namespace {
 
+constexpr const char* kSameKeys = "ERR source and destination objects are the same";
+
 struct SortOptions {
   int64_t offset = 0;
   int64_t count = -1;
@@ -77,7 +79,7 @@ void rename(Call& call) {
   const bool only_new = call.is(0, "RENAMENX");
   if (only_new && call.exists(2)) return call.reply.integer(0);
   if (call[1] != call[2]) {
-    call.copy(1, 2);
+    call.copy(1, call.key(2));
     call.put(1, {});
   }
   only_new ? call.reply.integer(1) : call.reply.simple("OK");
@@ -85,19 +87,33 @@ void rename(Call& call) {
 
 void copy(Call& call) {
   bool replaces = false;
+  Database database = call.database();
   for (size_t i = 3; i < call.size(); ++i) {
     if (call.is(i, "REPLACE")) {
       replaces = true;
-    } else if (!call.is_option(i, "DB")) {
+    } else if (call.is_option(i, "DB")) {
+      database = call.database_at(++i);
+    } else {
       call.fail(kSyntaxError);
-    } else if (call.integer(++i) != 0) {
-      call.fail("ERR DB index is out of range");
     }
   }
-  if (call[1] == call[2]) call.fail("ERR source and destination objects are the same");
-  const bool copies = call.exists(1) && (replaces || !call.exists(2));
-  if (copies) call.copy(1, 2);
+  if (call[1] == call[2] && database == call.database()) call.fail(kSameKeys);
+  Key& target = call.key_in(database, 2);
+  const bool copies = call.exists(1) && (replaces || !target.state.value);
+  if (copies) call.copy(1, target);
   call.reply.integer(copies ? 1 : 0);
+}
+
+void move_key(Call& call) {
+  const Database database = call.database_at(2);
+  if (database == call.database()) call.fail(kSameKeys);
+  Key& target = call.key_in(database, 1);
+  const bool moves = call.exists(1) && !target.state.value;
+  if (moves) {
+    call.copy(1, target);
+    call.put(1, {});
+  }
+  call.reply.integer(moves ? 1 : 0);
 }
 
 void memory(Call& call) {

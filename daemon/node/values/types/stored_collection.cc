@@ -33,7 +33,7 @@ void StoredCollection::expect_reply(Range range, bool are_whole) {
 
 uint64_t StoredCollection::stored_bytes(Call& call, size_t word) {
   const AtomicState& state = call.key(word).state;
-  if (state.type == ValueType::kString || !storage::is_root(*state.value))
+  if (!storage::is_collection(state.type) || !storage::is_root(*state.value))
     return state.value->size();
   return state.value->size() + StoredCollection(call, word, state.type).map_->page_bytes();
 }
