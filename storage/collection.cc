@@ -89,7 +89,7 @@ std::optional<Elements> decode_collection(std::string_view bytes, size_t at_most
 bool is_well_formed(ValueType type, std::string_view bytes) {
   if (type == ValueType::kString) return true;
   const auto elements = decode_collection(bytes);
-  if (!elements || bytes.size() > kCollectionBytesMax) return false;
+  if (!elements || bytes.size() > kCollectionBytesMax || type == ValueType::kStream) return false;
   if (type == ValueType::kHash) return is_hash(*elements);
   if (type == ValueType::kSortedSet) return is_sorted_set(*elements);
   return type == ValueType::kList ||
@@ -114,30 +114,13 @@ std::vector<std::string> arguments_for(ValueType type, std::string_view bytes) {
 Status walk_collection(ValueType type, std::string_view key, std::string_view bytes,
                        PageSource& pages,
                        const std::function<Status(std::vector<std::string> arguments)>& take) {
-  using Fault = tree::OrderedMap::Fault;
-  constexpr size_t kBatchElementsMax = 1024;
-  constexpr uint64_t kBatchBytesMax = 4 << 20;
   if (!is_root(bytes)) {
     if (!is_well_formed(type, bytes)) return {StatusCode::kCorruption, tree::kDamagedWords};
     return take(arguments_for(type, bytes));
   }
-  for (size_t begin = 0, count = kBatchElementsMax;;) {
-    tree::OrderedMap map(key, bytes, &pages);
-    const size_t size = type == ValueType::kSortedSet ? map.size() / 2 : map.size();
-    uint64_t bytes_left = count > 1 ? kBatchBytesMax : UINT64_MAX;
-    const auto entries = map.range(begin, std::min(begin + count, size), bytes_left);
-    if (map.fault() == Fault::kReadsTooMuch && count > 1) {
-      count /= 2;
-      continue;
-    }
-    if (map.fault() == Fault::kLacksPages)
-      return {StatusCode::kCorruption, "a page of the collection is missing"};
-    if (entries.empty()) return {StatusCode::kCorruption, tree::kDamagedWords};
-    begin += entries.size();
-    if (Status status = take(arguments_of(type, entries)); !status.ok() || begin == size)
-      return status;
-    count = std::min(2 * count, kBatchElementsMax);
-  }
+  return tree::walk(
+      key, bytes, pages, type == ValueType::kSortedSet,
+      [&](std::span<const tree::Entry> entries) { return take(arguments_of(type, entries)); });
 }
 
 CollectionWriter::CollectionWriter(size_t bytes) {

@@ -218,6 +218,10 @@ bool Node::Impl::on_command(RequestId id, Request& request) {
     broker_.on_subscribe(id, *subscribe);
     return true;
   }
+  if (const auto* const unblock = std::get_if<UnblockRequest>(&request)) {
+    waiters_.on_unblock(id, *unblock);
+    return true;
+  }
   if (const Chain* const chain = chain_of(request);
       chain != nullptr && (chain->has_next || std::ranges::count(pipelines_, connection_of(id),
                                                                  &OpenPipeline::connection) > 0)) {
@@ -325,6 +329,8 @@ void Node::Impl::run_for_client(RequestId id, Request& request) {
     scanner_.on_keys(id, std::move(*keys));
   } else if (auto* script = std::get_if<ScriptRequest>(&request)) {
     scripts_.on_script(id, std::move(*script));
+  } else if (auto* blocking = std::get_if<BlockingRequest>(&request)) {
+    waiters_.on_request(id, std::move(*blocking));
   } else if (const auto* flush = std::get_if<FlushRequest>(&request)) {
     flusher_.on_request(id, *flush);
   } else if (const auto* publish = std::get_if<PublishRequest>(&request)) {
@@ -418,8 +424,8 @@ void Node::Impl::follow_up() {
   do {
     scanner_.follow_up();
     repairer_.follow_up();
-  } while (take_own_messages() || runtime_.permits.grant() ||
-           coordinator_.serve_requesters() || transactions_.take_over() || run_inner_requests());
+  } while (take_own_messages() || runtime_.permits.grant() || coordinator_.serve_requesters() ||
+           transactions_.take_over() || waiters_.follow_up() || run_inner_requests());
   broker_.follow_up();
   time_desk_.follow_up();
   const NodeMetrics& counted = runtime_.metrics;
@@ -588,6 +594,7 @@ NodeMetrics Node::Impl::metrics() const {
   metrics.partitions_moving = is_member() ? cluster_.view->unsettled_count() : 0;
   metrics.copy_rate = copy_receiver_.bytes_per_second();
   metrics.operations_running = operations_running();
+  metrics.blocked_clients = waiters_.size();
   metrics.operation_bytes = runtime_.permits.held();
   if (is_member()) repairer_.describe(metrics);
   metrics.closed_hlc = fence_.closed();

@@ -33,8 +33,9 @@ class Node {
   // May move the contents out of `message`.
   void on_peer_message(pb::Envelope& message, Now now);
   // Answered exactly once: within the request timeout, unless a large record of it is still moving
-  // then. A request cannot be cancelled: when its client has disconnected, the caller drops the
-  // answer. Small ones wait for on_time(), which is due at once, and then begin together.
+  // then, or it is a BlockingRequest. Any other request cannot be cancelled: when its client has
+  // disconnected, the caller drops the answer. Small ones wait for on_time(), which is due at once,
+  // and then begin together.
   void on_command(RequestId id, Request&& request, Now now);
   void on_storage_done(storage::StorageResult result, Now now);
   void on_time(Now now);

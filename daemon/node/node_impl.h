@@ -11,6 +11,7 @@
 #include "daemon/node/base/runtime.h"
 #include "daemon/node/base/time_state.h"
 #include "daemon/node/base/topology_hooks.h"
+#include "daemon/node/blocking/waiters.h"
 #include "daemon/node/coordinator/coordinator.h"
 #include "daemon/node/coordinator/flusher.h"
 #include "daemon/node/coordinator/redialer.h"
@@ -117,7 +118,10 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   void on_symptom(Symptom symptom, bool holds, std::string detail) {
     runtime_.conditions.set(symptom, holds, {.detail = std::move(detail)});
   }
-  void drain() { drain_.begin(runtime_.now.at); }
+  void drain() {
+    drain_.begin(runtime_.now.at);
+    waiters_.drain();
+  }
   void on_clients_gone() { drain_.on_clients_gone(); }
   bool is_drained() const { return drain_.stage() == Drain::Stage::kDrained; }
   void shutdown() { gossip_.leave(); }
@@ -250,6 +254,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   Flusher flusher_{runtime_};
   TransactionQueue transactions_{coordinator_.context()};
   Broker broker_{runtime_, cluster_};
+  Waiters waiters_{runtime_, cluster_, broker_};
   ScriptDesk scripts_{runtime_, cluster_, broker_};
   const Propose propose_ = [this](Proposal proposal) { proposer_.propose(std::move(proposal)); };
   Autopilot autopilot_{runtime_, cluster_, time_, health_, propose_};

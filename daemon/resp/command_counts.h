@@ -18,7 +18,7 @@ struct CommandCount {
 // A command's number is its position in commands(), plus 1. 0 stands for all that torc does not
 // have.
 using CommandNumber = uint8_t;
-constexpr size_t kCommandNumbers = 224;
+constexpr size_t kCommandNumbers = 256;
 using CommandCounts = std::array<CommandCount, kCommandNumbers>;
 
 }  // namespace torc::resp

@@ -57,7 +57,8 @@ bool is_permitted(const User& user, const Command& command, const Arguments& arg
   if (command.flags.starts_with("admin") && !user.is_admin) {
     return refuse(user, command, "admin", action);
   }
-  if (command.handler == handlers::client && equals_word(arguments[1], "KILL") && !user.is_admin)
+  if (command.handler == handlers::client && !user.is_admin &&
+      (equals_word(arguments[1], "KILL") || equals_word(arguments[1], "UNBLOCK")))
     return refuse(user, command, "admin", action);
   // Its cursor can be any key, and shows which keys follow.
   if (command.handler == handlers::scan_all && !user.may_use_all()) {

@@ -101,6 +101,7 @@ void Pipeline::add_abandoned_part(Rendering rendering, Protocol protocol) {
 
 void Pipeline::hold(node::Permit permit) {
   if (empty() || entry(end() - 1).command_permit.bytes() != 0) return;  // it has no entry
+  if (entry(end() - 1).sort == Sort::kBlocking) return;
   entry(end() - 1).command_permit = std::move(permit);
 }
 
@@ -132,6 +133,7 @@ void Pipeline::enqueue(Entry& added, node::Request&& request, size_t bytes) {
     added.need = need_of(request, budget_);
     added.may_need_permit |= added.need.of != nullptr;
     if (std::holds_alternative<node::PublishRequest>(request)) added.sort = Sort::kPublish;
+    if (std::holds_alternative<node::BlockingRequest>(request)) added.sort = Sort::kBlocking;
   }
   added.content.emplace<node::Request>(std::move(request));
 }
@@ -142,6 +144,7 @@ void Pipeline::start() {
   if (running_ > 0 || empty() || entry(head_).state != State::kReady) return;
   if (is_broken()) return give_up();
   if (std::exchange(waits_for_client_, !may_start(head_))) timer_.restart();
+  is_blocked_ = entry(head_).sort == Sort::kBlocking;
   batch_.clear();
   for (uint32_t sequence = head_, until = end_of_batch(); sequence != until; ++sequence) {
     Entry& next = entry(sequence);
@@ -160,7 +163,7 @@ void Pipeline::start() {
 uint32_t Pipeline::end_of_batch() {
   const Sort sort = entry(head_).sort;
   uint32_t last = head_;
-  for (uint32_t i = 1; sort != Sort::kAlone && i < std::min(count_, batch_max_); ++i) {
+  for (uint32_t i = 1; sort < Sort::kAlone && i < std::min(count_, batch_max_); ++i) {
     const Entry& next = entry(head_ + i);
     if (next.state == State::kDone || (sort == Sort::kWrite && next.sort == Sort::kRead)) continue;
     if (next.sort != sort) break;
@@ -211,7 +214,7 @@ void Pipeline::gather_sharers(uint32_t sequence, uint32_t until) {
 
 void Pipeline::count_running(int requests) {
   running_ += static_cast<uint32_t>(requests);
-  budget_.running += static_cast<size_t>(requests);
+  if (!is_blocked_) budget_.running += static_cast<size_t>(requests);
 }
 
 void Pipeline::submit(uint32_t sequence, bool has_next) {
@@ -251,7 +254,10 @@ void Pipeline::on_reply(node::RequestId id, node::Reply&& reply) {
     wait_for_permit(sequence, large->bytes);
     if (running.rendering == Rendering::kCall && large->bytes > node::kQuickWorkMax)
       leave_call_to_node(sequence);
-  } else if (const auto* const returned = std::get_if<node::ReturnedReply>(&reply)) {
+  } else if (const auto* const returned = std::get_if<node::ReturnedReply>(&reply);
+             returned != nullptr && is_blocked_) {
+    block_again(sequence, std::move(*returned->request));
+  } else if (returned != nullptr) {
     // The Node's copy may have grown by the text of a script.
     auto& content = entry(sequence + running.sharers).content;
     if (std::holds_alternative<std::monostate>(content)) content = std::move(*returned->request);
@@ -304,6 +310,16 @@ void Pipeline::wait_for_permit(uint32_t sequence, size_t bytes) {
   }
 }
 
+void Pipeline::block_again(uint32_t sequence, node::Request&& request) {
+  const size_t bytes = std::get<node::BlockingRequest>(request).reply_bytes;
+  put_back(sequence);
+  Entry& blocked = entry(sequence);
+  blocked.content = std::move(request);
+  if (bytes != 0) return wait_for_permit(sequence, bytes);
+  blocked.need = {};
+  blocked.permit = {};
+}
+
 void Pipeline::leave_call_to_node(uint32_t sequence) {
   auto call = calls_.begin();
   for (uint32_t earlier = head_; earlier != sequence; ++earlier) {
@@ -354,7 +370,8 @@ void Pipeline::give_up() {
 }
 
 void Pipeline::leave_to(Leftovers& leftovers) {
-  leftovers.running = std::exchange(running_, 0);
+  leftovers.running = is_blocked_ ? 0 : running_;
+  running_ = 0;
   bool is_running = false;  // it, or an earlier part of its command
   for (uint32_t sequence = head_; sequence != end(); ++sequence) {
     Entry& open = entry(sequence);

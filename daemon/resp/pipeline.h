@@ -32,7 +32,7 @@ class Pipeline {
   // `budget` and `counts` as in Session.
   Pipeline(uint32_t session_id, const SessionLimits& limits, SessionEnv& env, Budget& budget,
            CommandCounts* counts, CommandTimer& timer);
-  ~Pipeline() { budget_.running -= running_; }
+  ~Pipeline() { budget_.running -= is_blocked_ ? 0 : running_; }
 
   // Whether there is room for one more command, or one more key of the current command. REQUIRED
   // before each add_*.
@@ -122,7 +122,7 @@ class Pipeline {
   };
 
   // Which requests can be in one batch.
-  enum class Sort : uint8_t { kRead, kWrite, kPublish, kAlone };
+  enum class Sort : uint8_t { kRead, kWrite, kPublish, kAlone, kBlocking };
 
   // What a command is, and how far it has come.
   struct Progress {
@@ -167,6 +167,8 @@ class Pipeline {
   void count_running(int requests);
   // Its value has so many bytes.
   void wait_for_permit(uint32_t sequence, size_t bytes);
+  // A blocked command comes again: with a permit, or without the one that it has.
+  void block_again(uint32_t sequence, node::Request&& request);
   // A read of a large value becomes a step, which the Node runs on another thread.
   void leave_call_to_node(uint32_t sequence);
   void complete(uint32_t sequence, node::Reply&& reply);
@@ -197,6 +199,7 @@ class Pipeline {
   uint32_t head_ = 0;  // the sequence of the oldest entry
   uint32_t count_ = 0;
   uint32_t running_ = 0;         // counted in the budget
+  bool is_blocked_ = false;      // but for a request that may wait for ever; it runs alone
   std::vector<uint32_t> batch_;  // the sequences of its requests
   // It shrinks when the Node returns requests, so that these are not sent back and forth for long.
   uint32_t batch_max_ = UINT16_MAX;

@@ -11,11 +11,6 @@ struct Group {
 };
 
 constexpr auto kGroups = std::to_array<Group>({
-    {"waits for other clients, and torc is no job queue",
-     " BLMOVE BLMPOP BLPOP BRPOP BRPOPLPUSH BZMPOP BZPOPMAX BZPOPMIN "},
-    {"is for streams, and torc is no job queue",
-     " XACK XADD XAUTOCLAIM XCLAIM XDEL XGROUP XINFO XLEN XPENDING XRANGE XREAD XREADGROUP "
-     "XREVRANGE XSETID XTRIM "},
     {"is for modules, and torc loads none", " MODULE "},
     {"is for functions, and torc has scripts only: use EVAL", " FCALL FCALL_RO FUNCTION "},
     {"is for several databases, and torc has only database 0", " MOVE SWAPDB "},

@@ -40,6 +40,9 @@ bool waits_for_earlier(const Arguments& arguments, const Connection& connection)
 
 // A login has a password, and what is refused or queued may have one, like ACL SETUSER.
 bool may_be_in_slow_log(const Action& action, const Connection& connection) {
+  if (action.kind == Action::Kind::kRequest &&
+      node::is_one_of<node::BlockingRequest>(action.request))
+    return false;
   return !is_error(action) && !connection.transaction.is_open &&
          !commands()[action.command - 1].needs_no_user();
 }

@@ -170,6 +170,29 @@ std::string fresh_root(std::span<const Entry> elements, const TreeLimits& limits
   return root;
 }
 
+Status walk(std::string_view key, std::string_view root, PageSource& pages, bool first_half,
+            const std::function<Status(std::span<const Entry>)>& take) {
+  using Fault = OrderedMap::Fault;
+  constexpr size_t kBatchElementsMax = 1024;
+  constexpr uint64_t kBatchBytesMax = 4 << 20;
+  for (size_t begin = 0, count = kBatchElementsMax;;) {
+    OrderedMap map(key, root, &pages);
+    const size_t size = first_half ? map.size() / 2 : map.size();
+    uint64_t bytes_left = count > 1 ? kBatchBytesMax : UINT64_MAX;
+    const auto entries = map.range(begin, std::min(begin + count, size), bytes_left);
+    if (map.fault() == Fault::kReadsTooMuch && count > 1) {
+      count /= 2;
+      continue;
+    }
+    if (map.fault() == Fault::kLacksPages)
+      return {StatusCode::kCorruption, "a page of the collection is missing"};
+    if (entries.empty()) return {StatusCode::kCorruption, kDamagedWords};
+    begin += entries.size();
+    if (Status status = take(entries); !status.ok() || begin == size) return status;
+    count = std::min(2 * count, kBatchElementsMax);
+  }
+}
+
 OrderedMap::OrderedMap(std::string_view key, std::string_view root, PageSource* pages)
     : key_(key),
       pages_(pages),

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -18,6 +19,12 @@ namespace torc::storage::tree {
 
 // A root without pages. REQUIRES: the elements are in the order of their keys.
 std::string fresh_root(std::span<const Entry> elements, const TreeLimits& limits);
+
+// Hands out the elements of a root in order, up to 1,024 or some 4 MiB at once; with `first_half`
+// only half of them. It ends at the first error, be it that of `take`. `pages` may drop all pages
+// before `take` returns.
+Status walk(std::string_view key, std::string_view root, PageSource& pages, bool first_half,
+            const std::function<Status(std::span<const Entry>)>& take);
 
 class OrderedMap {
  public:

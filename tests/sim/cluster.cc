@@ -234,8 +234,10 @@ node::RequestId Cluster::submit(size_t i, node::Request request, ReplySink sink,
   const node::RequestId id = node::first_request_of(connection) | ++last_request_;
   // A commit may have to look for its plan first.
   const bool is_commit = std::holds_alternative<node::CommitRequest>(request);
+  const auto* const blocking = std::get_if<node::BlockingRequest>(&request);
   const Duration limit =
       kRequestTimeout + kAnswerMargin +
+      std::chrono::milliseconds(blocking != nullptr ? blocking->timeout_ms : 0) +
       (is_commit ? node::CommitOperation::kSearchMax + node::StatusOperation::kTimeout
                  : Duration(0));
   pending_.emplace(id, Pending{i, limit, std::move(sink)});

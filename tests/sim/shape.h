@@ -18,6 +18,7 @@ struct Shape {
   size_t causal_clients;
   size_t atomic_clients;
   size_t transaction_clients = 0;
+  size_t queue_workers = 0;
 };
 
 Shape shape_of(uint64_t seed, const SimulationOptions& options);

@@ -13,6 +13,7 @@
 #include "tests/sim/copies.h"
 #include "tests/sim/history.h"
 #include "tests/sim/operators.h"
+#include "tests/sim/queue_workload.h"
 #include "tests/sim/shape.h"
 #include "tests/sim/transaction_workload.h"
 #include "tests/sim/workload.h"
@@ -48,6 +49,7 @@ class Run {
         causal_(cluster_, shape_.causal_clients, cluster_.random().fork("causal")),
         atomic_(cluster_, shape_.atomic_clients, cluster_.random().fork("atomic")),
         transactions_(cluster_, shape_.transaction_clients, cluster_.random().fork("transactions")),
+        queues_(cluster_, shape_.queue_workers, cluster_.random().fork("queues")),
         operators_(cluster_, shape_.operators, cluster_.random().fork("operators")) {
     if (options.autopilot) {
       attrition_.emplace(cluster_, options.nodes, shape_.cluster.out_after,
@@ -71,6 +73,7 @@ class Run {
     read_everything();
     atomic_.check();
     transactions_.check();
+    queues_.check();
     return result();
   }
 
@@ -124,6 +127,7 @@ class Run {
     causal_.start();
     atomic_.start();
     transactions_.start();
+    queues_.start();
     // Among many other faults the autopilot has few chances.
     if (!faults_.active() && !(attrition_ && random_.coin())) faults_.start();
     if (options_.lasting_cuts) faults_.cut_until_healed();
@@ -135,6 +139,7 @@ class Run {
     causal_.stop();
     atomic_.stop();
     transactions_.stop();
+    queues_.stop();
     if (!step(kDrainMax, [this] { return requests_running() == 0; })) {
       fail_stuck("requests still run after all faults have ended");
     }
@@ -146,6 +151,7 @@ class Run {
     causal_.start();
     atomic_.start();
     transactions_.start();
+    queues_.start();
     operators_.start();
     if (!faults_.active()) faults_.start();
     if (options_.lasting_cuts) faults_.cut_until_healed();
@@ -156,6 +162,7 @@ class Run {
     causal_.stop();
     atomic_.stop();
     transactions_.stop();
+    queues_.stop();
     if (!step(2 * kDrainMax,
               [this] { return operators_.requests_running() == 0 && requests_running() == 0; })) {
       fail_stuck("requests still run after all faults have ended");
@@ -258,7 +265,7 @@ class Run {
 
   size_t requests_running() const {
     return workload_.requests_running() + causal_.requests_running() + atomic_.requests_running() +
-           transactions_.requests_running();
+           transactions_.requests_running() + queues_.requests_running();
   }
 
   void drain(const char* stuck) {
@@ -312,6 +319,7 @@ class Run {
         .causal_reads = causal_.reads(),
         .atomic = atomic_.figures(),
         .transactions = transactions_.figures(),
+        .jobs = queues_.jobs_taken(),
         .unavailable = work.unavailable,
         .timeouts = work.timeouts,
         .errors = work.errors,
@@ -358,6 +366,7 @@ class Run {
   CausalWorkload causal_;
   AtomicWorkload atomic_;
   TransactionWorkload transactions_;
+  QueueWorkload queues_;
   Operators operators_;
   std::optional<Attrition> attrition_;
 };

@@ -33,6 +33,8 @@ struct SimulationOptions {
   bool atomic = false;
   // Some run transactions over several keys, likewise.
   bool transactions = false;
+  // Some push jobs, and others block for them, likewise.
+  bool queues = false;
   bool verbose = false;
   // Every write reads what it replaces. The run is the same to the byte.
   bool joins_all_writes = false;

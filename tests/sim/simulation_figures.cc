@@ -27,6 +27,7 @@ void SimulationFigures::add(const SimulationFigures& other) {
   disks_lost += other.disks_lost;
   disks_old += other.disks_old;
   transactions.add(other.transactions);
+  jobs += other.jobs;
   attrition.add(other.attrition);
   crashes += other.crashes;
   stops += other.stops;
@@ -64,15 +65,16 @@ std::string SimulationFigures::to_string() const {
          " absent (" + n(gets_expired) + " expired); causal: " + n(causal_writes) + " writes, " +
          n(causal_reads) + " reads\n" + atomic.to_string() +
          "\ntransactions and their reads: " + n(transactions.done) + " answered, " +
-         n(transactions.refused) + " not" + "\nnot answered so: " + n(unavailable) +
-         " unavailable, " + n(timeouts) + " timeouts, " + n(errors) + " errors, " + n(unknown) +
-         " unknown\n" + "faults: " + n(crashes) + " kills, " + n(stops) + " stops, " +
-         n(mass_crashes) + " of many at once, " + n(partitions) + " partitions, " + n(clogs) +
-         " clogs, " + n(pauses) + " pauses, " + n(clock_jumps) + " clock jumps, " + n(slow_disks) +
-         " slow disks, " + n(deaf) + " deaf to epochs\n" + "messages: " + n(messages) + " sent, " +
-         n(messages_lost) + " lost, " + n(messages_doubled) + " doubled; " + n(streams_broken) +
-         " streams broken, " + n(batches_lost) + " disk batches lost\n" + n(events) +
-         " events in " + n(simulated_ms / 1000) + " simulated seconds";
+         n(transactions.refused) + " not" + "\njobs taken: " + n(jobs) +
+         "\nnot answered so: " + n(unavailable) + " unavailable, " + n(timeouts) + " timeouts, " +
+         n(errors) + " errors, " + n(unknown) + " unknown\n" + "faults: " + n(crashes) +
+         " kills, " + n(stops) + " stops, " + n(mass_crashes) + " of many at once, " +
+         n(partitions) + " partitions, " + n(clogs) + " clogs, " + n(pauses) + " pauses, " +
+         n(clock_jumps) + " clock jumps, " + n(slow_disks) + " slow disks, " + n(deaf) +
+         " deaf to epochs\n" + "messages: " + n(messages) + " sent, " + n(messages_lost) +
+         " lost, " + n(messages_doubled) + " doubled; " + n(streams_broken) + " streams broken, " +
+         n(batches_lost) + " disk batches lost\n" + n(events) + " events in " +
+         n(simulated_ms / 1000) + " simulated seconds";
 }
 
 }  // namespace torc::sim

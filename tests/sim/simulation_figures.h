@@ -22,6 +22,7 @@ struct SimulationFigures {
   uint64_t causal_reads = 0;
   AtomicFigures atomic{};
   TransactionFigures transactions{};
+  uint64_t jobs = 0;  // taken by blocking commands
   uint64_t unavailable = 0;
   uint64_t timeouts = 0;
   uint64_t errors = 0;

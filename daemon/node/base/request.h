@@ -15,6 +15,7 @@
 #include "daemon/node/base/atomic.pb.h"
 #include "daemon/node/base/change_steps.h"
 #include "daemon/node/base/glob.h"
+#include "membership/instant.h"
 #include "storage/backup.h"
 #include "storage/record.h"
 #include "storage/version.h"
@@ -140,6 +141,29 @@ struct TransactionRequest {
   Level level{};
 };
 
+// BLPOP and its kin: one step that is tried until its reply is not null (blocking/README.md).
+// Answered by an AtomicReply, at its timeout by a TextReply in RESP, or by a ReturnedReply.
+struct BlockingRequest {
+  TransactionRequest attempt;     // on one key or more
+  std::vector<std::string> keys;  // of these, the ones that it waits for; each once
+  std::string line{};             // those with the same compete for elements; empty: it takes none
+  int64_t timeout_ms = 0;         // 0: never
+  bool is_cancelled = false;      // its client has gone, so it is not even tried
+  // Set by the Node, for when it comes again.
+  size_t reply_bytes = 0;  // it needs a permit for so many; 0: it may hold none
+  uint64_t arrival = 0;
+  Instant ends_at = kNever;
+};
+// Ends the wait of a connection. Answered with the number of those that it has ended.
+struct UnblockRequest {
+  enum class Verb : uint8_t {
+    kTimeout,
+    kError,
+    kClose,  // as kTimeout, and is not answered
+  } verb;
+  uint32_t connection = 0;
+};
+
 // Answered by a TextReply in RESP.
 struct ScriptRequest {
   enum class Verb : uint8_t { kLoad, kExists, kList, kFlush } verb;
@@ -179,8 +203,8 @@ struct HotKeysRequest {
   VisibleKeys visible{};
 };
 
-// What a client can subscribe to.
-enum class TopicKind : uint8_t { kChannel, kPattern, kShardChannel };
+// What a client can subscribe to; and kKey, which only a daemon does (blocking/wakeups.h).
+enum class TopicKind : uint8_t { kChannel, kPattern, kShardChannel, kKey };
 
 // Each daemon tells its own clients there what it learns of the members. No client can publish
 // there.
@@ -315,7 +339,7 @@ using Request =
                  PlanRequest, CommitRequest, AbortRequest, MigrationRequest, RepairRequest,
                  AcceptLossRequest, BackupRequest, AutopilotRequest, HotKeysRequest,
                  TransactionRequest, ScriptRequest, FlushRequest, PublishRequest, SubscribeRequest,
-                 TopicsRequest, ClientsRequest, TagRequest>;
+                 TopicsRequest, ClientsRequest, TagRequest, BlockingRequest, UnblockRequest>;
 
 template <typename... Kinds>
 bool is_one_of(const Request& request) {
@@ -327,8 +351,10 @@ template <typename MaybeConstRequest>
 auto* command_of(MaybeConstRequest& request) {
   auto* const atomic = std::get_if<AtomicRequest>(&request);
   auto* const transaction = std::get_if<TransactionRequest>(&request);
+  auto* const blocking = std::get_if<BlockingRequest>(&request);
   return atomic != nullptr        ? &atomic->command
          : transaction != nullptr ? &transaction->command
+         : blocking != nullptr    ? &blocking->attempt.command
                                   : nullptr;
 }
 

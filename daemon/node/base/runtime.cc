@@ -73,6 +73,11 @@ void Runtime::answer(RequestId id, Reply reply, Instant deadline, bool is_strict
   const auto* const error = std::get_if<ErrorReply>(&reply);
   if (error == nullptr) {
     outcomes.has_served = true;
+    if (auto* const done = std::get_if<AtomicReply>(&reply)) {
+      for (pb::Supply& supply : *done->outcome.mutable_supplies())
+        supplies.push_back(std::move(supply));
+      done->outcome.clear_supplies();
+    }
   } else {
     const bool is_out_of_time =
         now.at + kNear >= deadline &&

@@ -103,7 +103,8 @@ class Runtime {
 
   // ---- Clients
 
-  Outcomes outcomes{};  // since FlapWatch last took them
+  Outcomes outcomes{};                 // since FlapWatch last took them
+  std::vector<pb::Supply> supplies{};  // of answered writes, until the Wakeups take them
   InnerRequests inner{deadlines};
   // Hands a reply to whoever has asked: a client, or a part of this Node.
   void reply(RequestId id, Reply&& reply) {

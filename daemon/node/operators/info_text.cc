@@ -83,7 +83,7 @@ std::string info_text(const Runtime& runtime, const ClusterState& cluster, const
 
   out.section("Clients");
   out.field("connected_clients", request.clients_connected);
-  out.field("blocked_clients", 0);  // no command waits for others
+  out.field("blocked_clients", metrics.blocked_clients);
 
   out.section("Memory");
   out.field("used_memory", request.memory_bytes);

@@ -160,8 +160,13 @@ void Broker::on_message(pb::Envelope& message) {
   if (message.has_interests_ack()) return interests_.on_ack(message);
   if (message.has_publications_ack()) return outboxes_.on_ack(message);
   if (!outboxes_.take(message)) return;
-  for (pb::Publication& publication : *message.mutable_publications()->mutable_publications())
-    deliver(std::make_shared<const pb::Publication>(std::move(publication)));
+  for (pb::Publication& publication : *message.mutable_publications()->mutable_publications()) {
+    if (publication.supply() != 0) {
+      wakeups_.push_back(std::move(publication));
+    } else {
+      deliver(std::make_shared<const pb::Publication>(std::move(publication)));
+    }
+  }
 }
 
 template <typename Visit>

@@ -9,6 +9,8 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "daemon/node/pubsub/interests.h"
 #include "daemon/node/pubsub/outboxes.h"
@@ -38,6 +40,11 @@ class Broker {
     if (!subscribing_.empty() || !publishing_.empty()) answer_waiting();
   }
   size_t running() const { return subscribing_.size() + publishing_.size(); }
+
+  // Wake-ups of blocked commands travel the same way.
+  Interests& interests() { return interests_; }
+  Outboxes& outboxes() { return outboxes_; }
+  std::vector<pb::Publication> take_wakeups() { return std::exchange(wakeups_, {}); }
 
  private:
   struct Subscribing {
@@ -75,6 +82,7 @@ class Broker {
   bool has_warned_of_key_events_ = false;
   std::deque<Subscribing> subscribing_;
   std::deque<std::pair<RequestId, int64_t>> publishing_;  // with their receivers
+  std::vector<pb::Publication> wakeups_;                  // that have come
 };
 
 }  // namespace torc::node

@@ -33,6 +33,11 @@ bool Outboxes::is_behind() const {
   });
 }
 
+size_t Outboxes::bytes_for(NodeId member) const {
+  const auto found = outboxes_.find(member);
+  return found != outboxes_.end() ? found->second.bytes : 0;
+}
+
 void Outboxes::send(NodeId member, Outbox& outbox) {
   if (outbox.batch == 0) {
     outbox.sequence = ++last_sequence_;

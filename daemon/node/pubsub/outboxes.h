@@ -24,6 +24,7 @@ class Outboxes final : public Part {
   void add(NodeId member, std::shared_ptr<const pb::Publication> publication);
   // A member that acknowledges has more than a batch waiting: publishers are to wait.
   bool is_behind() const;
+  size_t bytes_for(NodeId member) const;
 
   // Acknowledges a batch. False: it has been here before.
   bool take(const pb::Envelope& message);

@@ -111,6 +111,11 @@ void Call::put(size_t i, AtomicState state) {
   written.state = std::move(state);
 }
 
+uint64_t Call::now_ms() {
+  keyspace.has_read_time = true;
+  return keyspace.now_ms + keyspace.margin_ms;
+}
+
 void Call::reveal() {
   if (!caller_.may_read)
     fail("NOPERM '" + lower_case(arguments[0]) +

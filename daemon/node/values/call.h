@@ -105,6 +105,13 @@ class Call {
   void show(double score);
   void show_count(size_t count) { reply.integer(static_cast<int64_t>(count)); }
 
+  size_t reply_bytes() const { return out_.size(); }
+  // For a reply whose length is known only at its end: puts this before it.
+  void prepend(std::string_view resp) { out_.insert(0, resp); }
+
+  Caller& caller() { return caller_; }
+  // Since the Unix epoch.
+  uint64_t now_ms();
   uint64_t random() { return next_random(caller_.random); }
 
  private:

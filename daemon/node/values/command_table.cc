@@ -4,6 +4,7 @@
 #include <array>
 
 #include "daemon/node/values/types/commands.h"
+#include "daemon/node/values/types/stream_words.h"
 
 namespace torc::node {
 namespace {
@@ -14,6 +15,9 @@ constexpr std::string_view kWrites = "write denyoom";
 constexpr std::string_view kWritesFast = "write denyoom fast";
 constexpr std::string_view kRemoves = "write";
 constexpr std::string_view kRemovesFast = "write fast";
+constexpr std::string_view kReadsBlocking = "readonly blocking";
+constexpr std::string_view kWritesBlocking = "write denyoom blocking";
+constexpr std::string_view kRemovesBlocking = "write blocking";
 
 constexpr KeyPlaces kOneKey{1, 1, 1};
 constexpr KeyPlaces kTwoKeys{1, 2, 1};
@@ -21,6 +25,10 @@ constexpr KeyPlaces kAllKeys{1, -1, 1};
 constexpr KeyPlaces kPairs{1, -1, 2};
 constexpr KeyPlaces kCountedKeys{.count_at = 1};
 constexpr KeyPlaces kKeyAndCounted{1, 1, 1, 2};
+constexpr KeyPlaces kSecondWord{2, 2, 1};
+constexpr KeyPlaces kKeysAndTimeout{1, -2, 1};
+constexpr KeyPlaces kTimeoutAndCounted{.count_at = 2};
+constexpr KeyPlaces kStreamKeys{.follow_streams = true};
 
 // clang-format off
 constexpr auto kRows = std::to_array<ValueCommand>({
@@ -62,7 +70,7 @@ constexpr auto kRows = std::to_array<ValueCommand>({
     {{"EXPIRE", -3, kRemovesFast, kOneKey, "keyspace", "Has a key expire after seconds"}, commands::expire, outlooks::expire},
     {{"EXPIREAT", -3, kRemovesFast, kOneKey, "keyspace", "Has a key expire at a time in seconds"}, commands::expire, outlooks::expire},
     {{"EXPIRETIME", 2, kReadsFast, kOneKey, "keyspace", "When a key expires, in seconds"}, commands::ttl},
-    {{"MEMORY", -2, kReads, {2, 2, 1}, "keyspace", "The bytes of a key and its value (USAGE only)"}, commands::memory},
+    {{"MEMORY", -2, kReads, kSecondWord, "keyspace", "The bytes of a key and its value (USAGE only)"}, commands::memory},
     {{"PERSIST", 2, kRemovesFast, kOneKey, "keyspace", "Has a key never expire"}, commands::expire},
     {{"PEXPIRE", -3, kRemovesFast, kOneKey, "keyspace", "Has a key expire after milliseconds"}, commands::expire, outlooks::expire},
     {{"PEXPIREAT", -3, kRemovesFast, kOneKey, "keyspace", "Has a key expire at a time in milliseconds"}, commands::expire, outlooks::expire},
@@ -92,6 +100,11 @@ constexpr auto kRows = std::to_array<ValueCommand>({
     {{"HSETNX", 4, kWritesFast, kOneKey, "hash", "Writes a field if it is new"}, commands::hset},
     {{"HSTRLEN", 3, kReadsFast, kOneKey, "hash", "The length of a field's value"}, commands::hstrlen},
     {{"HVALS", 2, kReads, kOneKey, "hash", "All values"}, commands::hgetall},
+    {{"BLMOVE", 6, kWritesBlocking, kTwoKeys, "list", "LMOVE that waits for an element"}, commands::blocking_pop, outlooks::blocking_pop},
+    {{"BLMPOP", -5, kRemovesBlocking, kTimeoutAndCounted, "list", "LMPOP that waits for an element"}, commands::blocking_pop, outlooks::blocking_pop},
+    {{"BLPOP", -3, kRemovesBlocking, kKeysAndTimeout, "list", "Takes the left element of the first list that has one, or waits"}, commands::blocking_pop, outlooks::blocking_pop},
+    {{"BRPOP", -3, kRemovesBlocking, kKeysAndTimeout, "list", "Takes the right element of the first list that has one, or waits"}, commands::blocking_pop, outlooks::blocking_pop},
+    {{"BRPOPLPUSH", 4, kWritesBlocking, kTwoKeys, "list", "RPOPLPUSH that waits for an element"}, commands::blocking_pop, outlooks::blocking_pop},
     {{"LINDEX", 3, kReads, kOneKey, "list", "Reads an element"}, commands::lindex},
     {{"LINSERT", 5, kWrites, kOneKey, "list", "Inserts an element beside another"}, commands::linsert},
     {{"LLEN", 2, kReadsFast, kOneKey, "list", "Counts the elements"}, commands::llen},
@@ -126,6 +139,9 @@ constexpr auto kRows = std::to_array<ValueCommand>({
     {{"SSCAN", -3, kReads, kOneKey, "set", "The members that match a pattern"}, commands::sscan},
     {{"SUNION", -2, kReads, kAllKeys, "set", "The members of any of the sets"}, commands::combine_sets},
     {{"SUNIONSTORE", -3, kWrites, kAllKeys, "set", "Stores what SUNION answers"}, commands::combine_sets},
+    {{"BZMPOP", -5, kRemovesBlocking, kTimeoutAndCounted, "sortedset", "ZMPOP that waits for a member"}, commands::blocking_pop, outlooks::blocking_pop},
+    {{"BZPOPMAX", -3, kRemovesBlocking, kKeysAndTimeout, "sortedset", "Takes the highest member of the first set that has one, or waits"}, commands::blocking_pop, outlooks::blocking_pop},
+    {{"BZPOPMIN", -3, kRemovesBlocking, kKeysAndTimeout, "sortedset", "Takes the lowest member of the first set that has one, or waits"}, commands::blocking_pop, outlooks::blocking_pop},
     {{"ZADD", -4, kWritesFast, kOneKey, "sortedset", "Adds members, or changes their scores"}, commands::zadd},
     {{"ZCARD", 2, kReadsFast, kOneKey, "sortedset", "Counts the members"}, commands::zcard},
     {{"ZCOUNT", 4, kReadsFast, kOneKey, "sortedset", "Counts the members in a range of scores"}, commands::zcount},
@@ -158,6 +174,21 @@ constexpr auto kRows = std::to_array<ValueCommand>({
     {{"ZSCORE", 3, kReadsFast, kOneKey, "sortedset", "A member's score"}, commands::zscore},
     {{"ZUNION", -3, kReads, kCountedKeys, "sortedset", "The members of any of the sets"}, commands::combine_sorted_sets},
     {{"ZUNIONSTORE", -4, kWrites, kKeyAndCounted, "sortedset", "Stores what ZUNION answers"}, commands::combine_sorted_sets},
+    {{"XACK", -4, kRemovesFast, kOneKey, "stream", "Marks pending entries as done"}, commands::xack},
+    {{"XADD", -5, kWritesFast, kOneKey, "stream", "Appends an entry, and answers its id"}, commands::xadd},
+    {{"XAUTOCLAIM", -6, kRemovesFast, kOneKey, "stream", "Gives entries that have been pending for long to a consumer"}, commands::xautoclaim, outlooks::takes_elements},
+    {{"XCLAIM", -6, kRemovesFast, kOneKey, "stream", "Gives pending entries to a consumer"}, commands::xclaim, outlooks::takes_elements},
+    {{"XDEL", -3, kRemovesFast, kOneKey, "stream", "Removes entries"}, commands::xdel},
+    {{"XGROUP", -2, kWrites, kSecondWord, "stream", "Creates, sets or removes consumer groups and their consumers"}, commands::xgroup, outlooks::stream_subcommand},
+    {{"XINFO", -2, kReads, kSecondWord, "stream", "Describes a stream, its groups or their consumers"}, commands::xinfo, outlooks::stream_subcommand},
+    {{"XLEN", 2, kReadsFast, kOneKey, "stream", "Counts the entries"}, commands::xlen},
+    {{"XPENDING", -3, kReads, kOneKey, "stream", "The entries that a group has read and not acknowledged"}, commands::xpending},
+    {{"XRANGE", -4, kReads, kOneKey, "stream", "Reads a range of ids"}, commands::xrange},
+    {{"XREAD", -4, kReadsBlocking, kStreamKeys, "stream", "Reads the entries behind an id, or waits"}, commands::xread, outlooks::xread},
+    {{"XREADGROUP", -7, kRemovesBlocking, kStreamKeys, "stream", "Reads entries for a consumer of a group, or waits"}, commands::xread, outlooks::xread},
+    {{"XREVRANGE", -4, kReads, kOneKey, "stream", "Reads a range of ids, backwards"}, commands::xrange},
+    {{"XSETID", -3, kWritesFast, kOneKey, "stream", "Sets the last id"}, commands::xsetid},
+    {{"XTRIM", -4, kRemoves, kOneKey, "stream", "Removes the oldest entries"}, commands::xtrim},
     {{"ECHO", 2, "fast", {}, "connection", "Returns its argument"}, commands::echo},
     {{"PING", -1, "fast", {}, "connection", "Answers PONG"}, commands::echo},
     {{"TIME", 1, "loading stale fast", {}, "connection", "The cluster's time: seconds and microseconds"}, commands::time},
@@ -181,6 +212,10 @@ std::vector<size_t> CommandFacts::keys_in(const Arguments& arguments) const {
   const auto size = static_cast<int64_t>(arguments.size());
   const int64_t last = std::min<int64_t>(keys.last < 0 ? size + keys.last : keys.last, size - 1);
   for (int64_t i = keys.first; i != 0 && i <= last; i += keys.step) places.push_back(i);
+  if (keys.follow_streams) {
+    const commands::Range streams = commands::stream_keys_in(arguments);
+    for (size_t i = streams.begin; i < streams.end; ++i) places.push_back(i);
+  }
   if (keys.count_at == 0) return places;
   const int64_t count = parse_integer(arguments[keys.count_at]).value_or(0);
   for (int64_t i = 1; i <= count && count < size - keys.count_at; ++i)

@@ -18,7 +18,10 @@ struct KeyPlaces {
   int first = 0;  // 0: none
   int last = 0;   // negative: counted from the end
   int step = 0;
-  int count_at = 0;  // this word says how many further keys follow it; 0: none does
+  int count_at = 0;             // this word says how many further keys follow it; 0: none does
+  bool follow_streams = false;  // they are the first half of the words behind STREAMS
+
+  bool are_movable() const { return count_at != 0 || follow_streams; }
 };
 
 struct CommandFacts {
@@ -36,7 +39,7 @@ struct CommandFacts {
   bool reads() const { return flags.starts_with("readonly"); }
   bool writes() const { return flags.starts_with("write"); }
   bool publishes() const { return name.ends_with("PUBLISH"); }
-  bool has_keys() const { return keys.first != 0 || keys.count_at != 0; }
+  bool has_keys() const { return keys.first != 0 || keys.are_movable(); }
   // The numbers of the words that are keys. Where their count is wrong, those are left out.
   std::vector<size_t> keys_in(const Arguments& arguments) const;
 };

@@ -48,7 +48,8 @@ struct AtomicState {
 struct Key {
   std::string_view name{};
   AtomicState state{};
-  bool is_written = false;  // be it the value that was there
+  bool is_written = false;   // be it the value that was there
+  uint64_t new_entries = 0;  // of a stream: about so many are left for a blocked reader
 };
 
 struct Keyspace {
@@ -67,6 +68,7 @@ struct Keyspace {
   // A few bytes of a transaction could else fill and delete 16 MiB hundreds of times.
   size_t zeros_left = kValueBytesMax;
   std::vector<pb::Publication> publications{};
+  std::string retry_words{};             // as in pb::AtomicOutcome
   storage::PageSource* pages = nullptr;  // null: every page is lacking
   storage::TreeLimits limits{};
   // A command has lacked a page, and has failed. What has come of the steps is void.

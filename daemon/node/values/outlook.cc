@@ -1,6 +1,8 @@
 #include "daemon/node/values/outlook.h"
 
 #include "daemon/node/values/step_options.h"
+#include "daemon/node/values/types/blocking_pops.h"
+#include "daemon/node/values/types/stream_words.h"
 #include "daemon/node/values/words.h"
 
 namespace torc::node::outlooks {
@@ -18,6 +20,18 @@ Outlook of_options(const ParsedStep& step, std::string_view value = {}) {
   return outlook;
 }
 
+// Nullopt if the words are wrong: then it runs at once, and says why.
+template <typename Parse>
+std::optional<Blocking> blocking_in(const Arguments& arguments, Parse parse) {
+  Caller caller;
+  Keyspace no_keys;
+  std::string unused;
+  Call call(arguments, caller, no_keys, unused);
+  std::optional<Blocking> blocking = parse(call);
+  if (call.failed()) blocking.reset();
+  return blocking;
+}
+
 }  // namespace
 
 Outlook add(const Arguments& arguments) {
@@ -33,6 +47,10 @@ Outlook bitfield(const Arguments& arguments) {
     writes |= equals_word(arguments[i], "SET") || equals_word(arguments[i], "INCRBY");
   return {
       .only_reads = !writes, .reveals = true, .has_large_reply = arguments.size() > kFewWordsMax};
+}
+
+Outlook blocking_pop(const Arguments& arguments) {
+  return {.has_large_reply = true, .blocking = blocking_in(arguments, commands::blocking_of_pop)};
 }
 
 Outlook brings_value(const Arguments& arguments) {
@@ -79,8 +97,16 @@ Outlook setrange(const Arguments& arguments) {
   return of_options(parse_setrange(arguments), arguments[3]);
 }
 
+Outlook stream_subcommand(const Arguments& arguments) {
+  return {.error = commands::flaw_of_subcommand(arguments), .is_refused = true};
+}
+
 Outlook takes_elements(const Arguments& /*arguments*/) {
   return {.has_large_reply = true};
+}
+
+Outlook xread(const Arguments& arguments) {
+  return {.has_large_reply = true, .blocking = blocking_in(arguments, commands::blocking_of_read)};
 }
 
 }  // namespace torc::node::outlooks

@@ -12,8 +12,17 @@
 
 namespace torc::node {
 
+// How a command waits when it is alone and finds nothing.
+struct Blocking {
+  int64_t timeout_ms = 0;  // 0: never
+  size_t first_key = 0;    // the word of the first key that it waits for
+  size_t keys = 0;
+  std::string line{};  // as in BlockingRequest
+};
+
 struct Outlook {
   std::string error{};        // its answer whatever the keys hold; empty: it has to run
+  bool is_refused = false;    // that error discards a transaction, as a wrong arity does
   std::string_view value{};   // the string that it brings
   size_t compared_bytes = 0;  // of a second one, that the key must have
   // The expiry that it sets: from now, or since the Unix epoch.
@@ -24,6 +33,7 @@ struct Outlook {
   bool has_large_reply = false;  // it writes, and its reply can be as large as a value
   bool replaces = false;         // all its keys, and needs none of their values
   bool is_blind_set = false;     // it stores `value` with that expiry, and answers OK
+  std::optional<Blocking> blocking{};
 };
 
 // The last column of command_table.cc. REQUIRES: the command takes so many words.
@@ -31,6 +41,7 @@ namespace outlooks {
 
 Outlook add(const Arguments& arguments);
 Outlook bitfield(const Arguments& arguments);
+Outlook blocking_pop(const Arguments& arguments);
 Outlook brings_value(const Arguments& arguments);  // as its third word
 Outlook del(const Arguments& arguments);
 Outlook exchange(const Arguments& arguments);
@@ -41,7 +52,9 @@ Outlook mset(const Arguments& arguments);
 Outlook set(const Arguments& arguments);
 Outlook setex(const Arguments& arguments);
 Outlook setrange(const Arguments& arguments);
+Outlook stream_subcommand(const Arguments& arguments);
 Outlook takes_elements(const Arguments& arguments);
+Outlook xread(const Arguments& arguments);
 
 }  // namespace outlooks
 }  // namespace torc::node

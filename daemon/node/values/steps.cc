@@ -8,6 +8,7 @@
 #include "daemon/node/values/lua/script.h"
 #include "daemon/node/values/script_record.h"
 #include "daemon/node/values/simple_steps.h"
+#include "storage/tree/ordered_map.h"
 
 namespace torc::node {
 namespace {
@@ -59,6 +60,16 @@ size_t refused_bytes(const pb::AtomicCommand& command, const AtomicState& state)
     if (range_end(step) <= kValueBytesMax) value = std::max(value, range_end(step));
   }
   return bytes > command.returned_bytes_max() ? bytes : 0;
+}
+
+// What a blocked command could take from a key that was written.
+uint64_t take_supply(Key& key) {
+  const auto& [value, expires_at_ms, type] = key.state;
+  if (type == ValueType::kStream) return std::exchange(key.new_entries, 0);
+  if (type != ValueType::kList && type != ValueType::kSortedSet) return 0;
+  if (!storage::is_root(*value)) return storage::count_elements(*value);
+  return storage::tree::OrderedMap(key.name, *value, nullptr).size() /
+         (type == ValueType::kSortedSet ? 2 : 1);
 }
 
 }  // namespace
@@ -123,6 +134,14 @@ pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace) {
   }
   for (pb::Publication& publication : keyspace.publications)
     *outcome.add_publications() = std::move(publication);
+  for (Key& key : keyspace.keys) {
+    const uint64_t elements = key.is_written && key.state.value ? take_supply(key) : 0;
+    if (elements == 0) continue;
+    pb::Supply& supply = *outcome.add_supplies();
+    supply.set_key(std::string(key.name));
+    supply.set_elements(elements);
+  }
+  if (!keyspace.retry_words.empty()) outcome.set_retry_words(std::move(keyspace.retry_words));
   return outcome;
 }
 

@@ -1,4 +1,4 @@
-// CLIENT LIST and CLIENT KILL, which are about the other connections of this daemon, too.
+// CLIENT LIST, KILL and UNBLOCK, which are about the other connections of this daemon, too.
 #include <algorithm>
 #include <array>
 #include <optional>
@@ -81,6 +81,21 @@ void client_kill(const Arguments& arguments, Connection& connection, Action& act
       return answer_error(*error, action);
   }
   request_clients(std::move(asked), Rendering::kNumber, action);
+}
+
+// id [TIMEOUT | ERROR]
+void client_unblock(const Arguments& arguments, Connection& /*connection*/, Action& action) {
+  using Verb = node::UnblockRequest::Verb;
+  if (arguments.size() > 4) return answer_wrong_arity("client|unblock", action);
+  const bool with_error = arguments.size() == 4 && equals_word(arguments[3], "ERROR");
+  if (arguments.size() == 4 && !with_error && !equals_word(arguments[3], "TIMEOUT"))
+    return answer_error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR", action);
+  const std::optional<int64_t> id = parse_number(arguments[2], action);
+  if (!id) return;
+  const uint32_t blocked =
+      std::in_range<uint32_t>(*id) ? static_cast<uint32_t>(*id) : node::kInnerConnection;
+  request(node::UnblockRequest{with_error ? Verb::kError : Verb::kTimeout, blocked},
+          Rendering::kNumber, action);
 }
 
 }  // namespace handlers

@@ -188,8 +188,9 @@ void hello(const Arguments& arguments, Connection& connection, Action& action) {
 }
 
 void client(const Arguments& arguments, Connection& connection, Action& action) {
-  constexpr auto kVerbs = std::to_array<std::string_view>(
-      {"SETNAME", "GETNAME", "ID", "SETINFO", "LIST", "INFO", "KILL", "NO-EVICT", "NO-TOUCH"});
+  constexpr auto kVerbs =
+      std::to_array<std::string_view>({"SETNAME", "GETNAME", "ID", "SETINFO", "LIST", "INFO",
+                                       "KILL", "UNBLOCK", "NO-EVICT", "NO-TOUCH"});
   const auto* const known = std::ranges::find_if(
       kVerbs, [&](std::string_view word) { return equals_word(arguments[1], word); });
   const std::string_view verb = connection.client_verb = known != kVerbs.end() ? *known : "";
@@ -210,6 +211,7 @@ void client(const Arguments& arguments, Connection& connection, Action& action) 
   if (verb == "INFO" && size == 2) return writer.verbatim(client_line(connection));
   if (verb == "LIST") return client_list(arguments, connection, action);
   if (verb == "KILL" && size > 2) return client_kill(arguments, connection, action);
+  if (verb == "UNBLOCK" && size > 2) return client_unblock(arguments, connection, action);
   // torc evicts nothing and tracks no access times, so both options hold without any action.
   if ((verb == "NO-EVICT" || verb == "NO-TOUCH") && size == 3) {
     if (equals_word(arguments[2], "ON") || equals_word(arguments[2], "OFF")) {
@@ -220,7 +222,8 @@ void client(const Arguments& arguments, Connection& connection, Action& action) 
   if (!verb.empty()) return answer_wrong_arity("client|" + lower_case(verb), action);
   answer_refusal(
       "ERR unknown subcommand '" + escaped(arguments[1], 64) +
-          "': torc knows CLIENT SETNAME GETNAME ID SETINFO LIST INFO KILL NO-EVICT NO-TOUCH",
+          "': torc knows CLIENT SETNAME GETNAME ID SETINFO LIST INFO KILL UNBLOCK NO-EVICT "
+          "NO-TOUCH",
       action);
 }
 

@@ -72,6 +72,7 @@ TORC_HANDLER(client);
 // client_commands.cc
 TORC_HANDLER(client_list);
 TORC_HANDLER(client_kill);
+TORC_HANDLER(client_unblock);
 // server_commands.cc
 TORC_HANDLER(command);
 TORC_HANDLER(config);

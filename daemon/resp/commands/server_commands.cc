@@ -85,15 +85,29 @@ void write_key_specs(const Command& command, ReplyWriter& writer) {
     writer.bulk(name);
     writer.integer(value);
   };
-  const auto begin_spec = [&](int index, std::string_view type) {
+  const auto begin_flags = [&] {
     writer.map(3);
     writer.bulk("flags");
     write_set(command.reads() ? "RO" : "RW", writer);
+  };
+  const auto begin_spec = [&](int index, std::string_view type) {
+    begin_flags();
     begin_part("begin_search", "index", 1);
     field("index", index);
     begin_part("find_keys", type, 3);
   };
-  writer.set((keys.first != 0 ? 1 : 0) + (keys.count_at != 0 ? 1 : 0));
+  writer.set((keys.first != 0 ? 1 : 0) + (keys.are_movable() ? 1 : 0));
+  if (keys.follow_streams) {
+    begin_flags();
+    begin_part("begin_search", "keyword", 2);
+    writer.bulk("keyword");
+    writer.bulk("STREAMS");
+    field("startfrom", command.reads() ? 1 : 4);
+    begin_part("find_keys", "range", 3);
+    field("lastkey", -1);
+    field("keystep", 1);
+    field("limit", 2);
+  }
   if (keys.first != 0) {
     begin_spec(keys.first, "range");
     field("lastkey", keys.last < 0 ? keys.last : keys.last - keys.first);
@@ -126,7 +140,7 @@ void write_command(const Command& command, ReplyWriter& writer) {
   writer.array(10);
   write_lower(command.name, writer);
   writer.integer(command.arity);
-  write_set(std::string(command.flags) + (command.keys.count_at != 0 ? " movablekeys" : ""),
+  write_set(std::string(command.flags) + (command.keys.are_movable() ? " movablekeys" : ""),
             writer);
   writer.integer(command.keys.first);
   writer.integer(command.keys.last);

@@ -118,6 +118,28 @@ bool may_need_pages(const Command& command) {
   return command.group != "string" && command.group != "bitmap" && command.group != "hyperloglog";
 }
 
+// Makes the step that the action asks for one that waits.
+void request_blocking(const node::Blocking& blocking, const Arguments& arguments, Action& action) {
+  // It holds no permit while it waits.
+  constexpr size_t kBlockingBytesMax = 64 << 10;
+  if (node::command_of(action.request)->steps(0).value().size() > kBlockingBytesMax)
+    return answer_refusal("TOOBIG the arguments of a command that blocks have more than 64 KiB",
+                          action);
+  node::BlockingRequest request{
+      .attempt = {}, .keys = {}, .line = blocking.line, .timeout_ms = blocking.timeout_ms};
+  if (auto* const atomic = std::get_if<node::AtomicRequest>(&action.request)) {
+    request.attempt = {{{std::move(atomic->key)}}, std::move(atomic->command), atomic->level};
+  } else {
+    request.attempt = std::get<node::TransactionRequest>(std::move(action.request));
+  }
+  std::vector<std::string>& keys = request.keys;
+  for (size_t i = 0; i < blocking.keys; ++i) keys.emplace_back(arguments[blocking.first_key + i]);
+  std::ranges::sort(keys);
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+  action.request = std::move(request);
+  action.is_barrier = true;
+}
+
 // A blind write, a read of one key, or else one step, however many keys it has.
 void request_command(const Command& command, const Arguments& arguments, node::Level write_level,
                      Connection& connection, Action& action) {
@@ -129,7 +151,8 @@ void request_command(const Command& command, const Arguments& arguments, node::L
   if (value_bytes == 0 && !check_words(arguments, 0, action)) return;
   const auto keys = checked_keys(command, arguments, action);
   if (!keys || !check_value(outlook.value, action, outlook.compared_bytes)) return;
-  if (!outlook.error.empty()) return answer_error(outlook.error, action);
+  if (!outlook.error.empty())
+    return (outlook.is_refused ? answer_refusal : answer_error)(outlook.error, action);
   if (is_alone && outlook.is_blind_set)
     return request_blind_set(arguments[1], outlook, write_level, action);
   if (value_bytes > 0 && !check_words(arguments, arguments[1].size() + kOptionsBytesMax, action))
@@ -145,6 +168,7 @@ void request_command(const Command& command, const Arguments& arguments, node::L
       request_step(*keys, node::pack_words(arguments), !writes, write_level, connection, action);
   step.set_wants_value(reads || outlook.has_large_reply);
   step.set_publishes(command.publishes());
+  if (is_alone && outlook.blocking) return request_blocking(*outlook.blocking, arguments, action);
   if (!is_single_read) return;
   auto& read = std::get<node::AtomicRequest>(action.request);
   read.level = connection.read_level;

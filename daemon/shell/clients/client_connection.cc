@@ -111,7 +111,20 @@ void ClientConnection::submit(node::RequestId id, node::Request&& request) {
   if (std::holds_alternative<node::SubscribeRequest>(request) &&
       !std::exchange(has_subscribed_, true))
     allow_stalling(socket_.get());
+  if (auto* const blocking = std::get_if<node::BlockingRequest>(&request)) {
+    blocking->is_cancelled = state_ != State::kOpen;
+    is_blocked_ = !blocking->is_cancelled;
+    if (blocking->is_cancelled) session_.stop();
+  }
   owner_.on_client_command(id, std::move(request));
+}
+
+// The commands behind it were to run only after its wait.
+void ClientConnection::cancel_blocked() {
+  if (!std::exchange(is_blocked_, false)) return;
+  session_.stop();
+  owner_.on_client_command(node::first_request_of(id_),
+                           node::UnblockRequest{node::UnblockRequest::Verb::kClose, id_});
 }
 
 resp::SocketFacts ClientConnection::socket_facts() const {
@@ -130,6 +143,7 @@ void ClientConnection::on_reply(node::RequestId id, node::Reply&& reply) {
   if (!std::holds_alternative<node::MessageReply>(reply)) {
     assert(running_ > 0);
     --running_;
+    is_blocked_ = false;
   }
   session_.on_reply(id, std::move(reply));
   mark_dirty();
@@ -178,6 +192,7 @@ void ClientConnection::on_read(ssize_t bytes, const char* data) {
   mark_dirty();
   if (bytes < 0) {
     stop_reading();
+    cancel_blocked();
     if (bytes != UV_EOF || state_ != State::kOpen) return break_off(static_cast<int>(bytes));
     state_ = State::kHalfClosed;
     return;
@@ -208,7 +223,7 @@ void ClientConnection::on_read(ssize_t bytes, const char* data) {
   const bool keeps_up = session_.wants_bytes() && !session_.is_behind() && !session_.closing();
   if (keeps_up && may_go_on && !tls_failed_) return;
   paused_ = true;
-  if (!may_go_on || !sends_before_it_reads()) stop_reading();
+  if (!may_go_on || !reads_while_paused()) stop_reading();
 }
 
 bool ClientConnection::sends_before_it_reads() const {
@@ -218,13 +233,20 @@ bool ClientConnection::sends_before_it_reads() const {
          session_.input_bytes() < (is_unread ? kInputBytesMax : kInputBytesFirst);
 }
 
+bool ClientConnection::reads_while_paused() const {
+  return (is_blocked_ && !tls_failed_ && session_.input_bytes() < kLateReadBytesMax) ||
+         sends_before_it_reads();
+}
+
 bool ClientConnection::on_time() {
   trim();
   // A read shows a reset only after all input, and a write only after a command has run.
-  if (const int error = paused_ ? take_error(socket_.get()) : 0; error != 0) {
+  if (const int error = paused_ && !(is_blocked_ && reading_) ? take_error(socket_.get()) : 0;
+      error != 0) {
     break_off(error);
     return false;
   }
+  if (is_blocked_ && has_hung_up()) cancel_blocked();
   if (unanswered_since_ms_ == 0 && session_.is_busy() && has_hung_up())  // it may not be read
     unanswered_since_ms_ = uv_now(socket_->loop);
   // The clients may have more memory by now.
@@ -297,7 +319,7 @@ bool ClientConnection::flush(size_t commands_max) {
       return false;
     }
   }
-  if (paused_ && !reading_ && state_ == State::kOpen && sends_before_it_reads()) {
+  if (paused_ && !reading_ && state_ == State::kOpen && reads_while_paused()) {
     if (!start_reading()) return false;
   }
   note_unfinished();

@@ -96,6 +96,8 @@ class ClientConnection : private resp::SessionEnv {
   // Requests that the Node has yet to answer.
   size_t running() const { return running_; }
   bool has_subscribed() const { return has_subscribed_; }  // at any time
+  // The Node is told that nobody waits for the command that blocks, if there is one.
+  void cancel_blocked();
   // As its owner last counted them: all that it holds, and what no permit covers.
   size_t counted_bytes = 0;
   size_t counted_buffer_bytes = 0;
@@ -148,6 +150,8 @@ class ClientConnection : private resp::SessionEnv {
   // Many clients send a whole pipeline before they read the first answer. If nothing was read from
   // them until they do, both sides would wait for ever.
   bool sends_before_it_reads() const;
+  // Also while a command blocks, so that the end of the connection shows at once.
+  bool reads_while_paused() const;
   // False: the connection is broken.
   bool write_output();
   bool send(std::string& bytes);
@@ -174,6 +178,7 @@ class ClientConnection : private resp::SessionEnv {
   bool has_one_command_ = false;  // a long one, that was kept for lack of time
   bool is_logging_in_ = false;
   bool has_subscribed_ = false;
+  bool is_blocked_ = false;  // the request that runs is a BlockingRequest
   uint32_t running_ = 0;
   size_t thrown_away_ = 0;  // bytes, while draining
   uint64_t accepted_ms_ = 0;

@@ -127,7 +127,8 @@ void ClientServer::on_client_command(node::RequestId id, node::Request&& request
   const auto* const put = std::get_if<node::PutRequest>(&request);
   if (const node::Chain* const chain = node::chain_of(request); !chain || !chain->is_counted)
     stats_.commands += get != nullptr ? get->commands : put != nullptr ? put->commands : 1;
-  const bool is_of_keys = get != nullptr || put != nullptr || node::command_of(request) != nullptr;
+  const bool is_of_keys = get != nullptr || put != nullptr ||
+                          node::is_one_of<node::AtomicRequest, node::TransactionRequest>(request);
   if (const uint64_t weight = is_of_keys ? timing_weight(id) : 0; weight != 0) {
     first_running_ += weight == 1 ? 1 : 0;
     const auto& connection = *connections_.at(node::connection_of(id));
@@ -243,6 +244,7 @@ void ClientServer::count_held(ClientConnection& connection, bool is_open) {
 }
 
 ClientServer::Connections::iterator ClientServer::end(Connections::iterator at) {
+  at->second->cancel_blocked();
   if (const size_t requests = at->second->running(); requests > 0)
     closed_.emplace(at->first, Closed{requests, at->second->take_leftovers()});
   if (at->second->has_subscribed()) {

@@ -372,8 +372,6 @@ def statistics():
 
 def refusals():
     client = Client(1)
-    client.fails("'BLPOP' waits for other clients, and torc is no job queue", "BLPOP", "queue", 0)
-    client.fails("'XADD' is for streams", "XADD", "stream", "*", "a", 1)
     client.fails("'MODULE' is for modules", "MODULE", "LIST")
     client.fails("database", "SELECT", 1)
     client.gets("OK", "SELECT", 0)

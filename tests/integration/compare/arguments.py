@@ -9,6 +9,8 @@ _WORDS = ["a", "b", "c", "d", "e", "ab", "B"]
 _NUMBERS = ["1", "2", "3", "10", "-4", "0", "7"]
 _YEAR_2100 = 4102444800
 _SPARSE, _DENSE = (f"HYLL{encoding}" + "\x00" * 10 + "\x80" for encoding in "\x01\x00")
+_LAST_ID = f"{2**64 - 1}-{2**64 - 1}"
+_EDGE_IDS = ["0", "0-0", "-", "+", "$", ">", "", "abc", "1-", "-1", "1-2-3", "01-01", "+1", " 1", "(1", f"1-{2**64 - 1}", str(2**64), _LAST_ID]
 _CACHED = _SPARSE[:8] + "\x07" + "\x00" * 7
 _MALFORMED_COUNTERS = ["", "HYLL", _SPARSE, _DENSE, _CACHED, "hyll" + _SPARSE[4:] + "\x7f\xff", "HYLL\x02" + _SPARSE[5:] + "\x7f\xff",
                        _SPARSE + "\x7f\xfe", _SPARSE + "\x7f\xfe\x83", _SPARSE + "\x7f\xff\x00", _DENSE + "\x00" * 12289]
@@ -29,6 +31,11 @@ _POOLS = {
     "float": (["1", "-1", "0", "0.5", "0.1", "-2.25", "10"], _EDGE_FLOATS),
     "score": (["0", "1", "1", "2", "3", "-1", "1.5", "0.1", "10"], ["inf", "-inf"] * 5 + _EDGE_FLOATS),
     "glob": (["*", "a*", "?", "[a-c]", "[^a]*", "*b", "1*"], ["", "\\a", "[", "[c-a]", "**?", "nothing"]),
+    "timeout": (["0.01", "0.001"], ["-1", "abc", "", "nan", "1e-2"]),
+    "block": (["1", "10"], ["-1", "abc", "1.5"]),
+    "group": (["g"] * 5 + ["h"], ["", "\xff"]),
+    "consumer": (["ann", "bob", "an"], ["", "\xff"]),
+    "idle": (["0", "0", "0", "100000000"], ["-1", "abc"]),
 }
 
 
@@ -96,6 +103,29 @@ class Arguments:
 
     def at_millis(self):
         return self._lifetime(1000, _YEAR_2100)
+
+    def pattern(self):
+        """Of SORT. The members 1 and 2 name keys."""
+        stem = self.random.choice(self.keys)[:-1]
+        return self.pick([stem + "*", f"{stem}*->{self.member()}", "#", "nosort"], [stem + "*->", stem + "**", ""])
+
+    def id(self):
+        return self.pick(["1", "1-0", "1-1", "1-2", "1-3", "1-5", "2", "2-1"], _EDGE_IDS)
+
+    def new_id(self):
+        return self.pick(["1-*"] * 8 + ["2-*", self.id()], ["0-*", "1-1-*", "-*", *_EDGE_IDS])
+
+    def read_id(self):
+        return self.random.choice(["0", "$", self.id()])
+
+    def group_id(self):
+        return self.random.choice([">", ">", ">", "0", self.id()])
+
+    def id_range(self):
+        return [self.random.choice([end, end, self.id(), "(" + self.id()]) for end in "-+"]
+
+    def reverse_id_range(self):
+        return self.id_range()[::-1]
 
     def score_range(self):
         low, high = ["-inf", "-inf", "-1", "0", "1", "1.5", "3"], ["+inf", "inf", "0", "1", "2", "3", "10"]

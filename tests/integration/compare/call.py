@@ -9,6 +9,7 @@ class Call:
     words: list
     inner: "Call | None" = None  # of a script: the command whose reply it returns
     queued: list = field(default_factory=list)  # of EXEC: the calls whose replies it returns
+    is_spoiled: bool = False
     topic: str = ""  # for the report, where the name says too little
 
     @property

@@ -19,6 +19,16 @@ def is_lexical(call):
     return "LEX" in call.name or call.has_option("BYLEX")
 
 
+def _may_wait_for_long(call):
+    if call.name in ("XREAD", "XREADGROUP"):
+        waits = [call.integer_at(i + 1) for i, word in enumerate(call.words) if word.upper() == "BLOCK"]
+        return any(ms == 0 or (ms or 0) > 10 for ms in waits)
+    if call.name not in known_differences.BLOCKING_POPS or len(call.words) < 2:
+        return False
+    timeout = call.words[1 if call.name.endswith("MPOP") else -1]
+    return timeout not in ("0.01", "0.001", "1e-2", "-1") and (timeout == "inf" or any(c.isdigit() for c in timeout)) and ":" not in timeout
+
+
 def needs_care(call):
     """Something must be done before or after it."""
     return is_lexical(call) or known_differences.is_random_pick(call) or known_differences.may_write_in_redis_alone(call)
@@ -37,7 +47,10 @@ class Generator:
         """Gives a key its own type again."""
         self.arguments.type = self.random.choice(self.types)
         words = self._expand(grammar.FILLERS[self.arguments.type])
-        return [Call(["DEL", words[1]]), Call(words)]
+        if self.arguments.type != "stream":
+            return [Call(["DEL", words[1]]), Call(words)]
+        entries = [Call(["XADD", words[2], "1-*", "n", str(i)]) for i in range(self.random.randrange(6))]
+        return [Call(["DEL", words[2]]), Call(words), *entries]
 
     def call(self):
         while True:
@@ -47,6 +60,7 @@ class Generator:
             call = Call(self._expand(form))
             if self.random.random() < 0.12:
                 self._spoil(call.words, grammar.options_of(form))
+                call.is_spoiled = True
             if self.random.random() < 0.1:
                 literals = grammar.names_of(form) + grammar.options_of(form)
                 call.words = [word.lower() if word in literals else word for word in call.words]
@@ -87,6 +101,8 @@ class Generator:
             return False
         if known_differences.is_random_pick(call) and -(2**63) < (call.integer_at(2) or 0) < -1000:
             return False  # asks for so many elements
+        if _may_wait_for_long(call):
+            return False
         if call.name in ("HSCAN", "SSCAN", "ZSCAN") and len(call.words) > 2:
             return self._ends_at_once(call)
         if call.name == "PEXPIREAT" or call.has_option("PXAT"):

@@ -13,6 +13,9 @@ _SCAN = "key 0 COUNT 1000 [MATCH glob]"
 _FIELD = "field_type field_offset"
 _OVERFLOW = "[OVERFLOW (WRAP | SAT | FAIL)]"
 _SORT = f"(SORT | SORT_RO) key {_LIMIT} [ASC | DESC] [ALPHA | ALPHA]"
+_SORT_BY = f"(SORT | SORT_RO) key [BY pattern] {_LIMIT} [{{GET pattern}}] [DESC] [ALPHA] [STORE key]"
+_TRIM = "(MAXLEN [= | ~] count | MINID [= | ~] id) [LIMIT count]"
+_NEW_ENTRY = "new_id {member value}"
 
 # What gives a key some content.
 FILLERS = {
@@ -23,6 +26,7 @@ FILLERS = {
     "list": "RPUSH key {member} {member} {member}",
     "set": "SADD key {member} {member} {member}",
     "zset": "ZADD key {score member} {score member} {score member}",
+    "stream": "XGROUP CREATE key group 0 MKSTREAM",
 }
 
 FOR_ANY_TYPE = [
@@ -99,7 +103,12 @@ BY_TYPE = {
         "LMOVE key key (LEFT | RIGHT) (LEFT | RIGHT)",
         "RPOPLPUSH key key",
         "LMPOP counted_keys (LEFT | RIGHT) [COUNT count]",
+        "(BLPOP | BRPOP) {key} timeout",
+        "BLMOVE key key (LEFT | RIGHT) (LEFT | RIGHT) timeout",
+        "BRPOPLPUSH key key timeout",
+        "BLMPOP timeout counted_keys (LEFT | RIGHT) [COUNT count]",
         _SORT,
+        _SORT_BY,
     ],
     "set": [
         "(SADD | SREM | SMISMEMBER) key {member}",
@@ -132,6 +141,8 @@ BY_TYPE = {
         f"(ZRANGEBYLEX key lex_range | ZREVRANGEBYLEX key reverse_lex_range) {_LIMIT}",
         "(ZPOPMIN | ZPOPMAX) key [count]",
         "ZMPOP counted_keys (MIN | MAX) [COUNT count]",
+        "(BZPOPMIN | BZPOPMAX) {key} timeout",
+        "BZMPOP timeout counted_keys (MIN | MAX) [COUNT count]",
         "ZRANDMEMBER key [count | count WITHSCORES]",
         f"ZSCAN {_SCAN}",
         f"(ZUNION | ZINTER) {_COMBINE} [WITHSCORES]",
@@ -140,6 +151,26 @@ BY_TYPE = {
         "ZDIFFSTORE key counted_keys",
         "ZINTERCARD counted_keys [LIMIT count]",
         _SORT,
+        _SORT_BY,
+    ],
+    "stream": [
+        *[f"XADD key {_NEW_ENTRY}"] * 6,
+        f"XADD key [NOMKSTREAM] [{_TRIM}] {_NEW_ENTRY}",
+        f"XTRIM key {_TRIM}",
+        "XDEL key {id}",
+        "XLEN key",
+        "(XRANGE key id_range | XREVRANGE key reverse_id_range) [COUNT count]",
+        "XSETID key id [ENTRIESADDED count] [MAXDELETEDID id]",
+        "XREAD [COUNT count] [BLOCK block] STREAMS (key read_id | key key read_id read_id)",
+        *["XREADGROUP GROUP group consumer [COUNT count] [BLOCK block] [NOACK] STREAMS (key group_id | key key group_id group_id)"] * 2,
+        *["XREADGROUP GROUP group consumer [COUNT 1] STREAMS key group_id"] * 3,
+        "XGROUP (CREATE key group read_id [MKSTREAM] | SETID key group read_id) [ENTRIESREAD count]",
+        "XGROUP (DESTROY key group | (CREATECONSUMER | DELCONSUMER) key group consumer)",
+        "XACK key group {id}",
+        *["XPENDING key group [[IDLE idle] id_range count [consumer]]"] * 2,
+        *["XCLAIM key group consumer idle {id} [IDLE 0 | TIME 5] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID id]"] * 2,
+        "XAUTOCLAIM key group consumer idle (- | id) [COUNT count] [JUSTID]",
+        *["XINFO (STREAM key [FULL [COUNT count]] | GROUPS key | CONSUMERS key group)"] * 3,
     ],
 }
 

@@ -1,6 +1,7 @@
 """Whether torc's reply is as good as that of Redis."""
 
 import known_differences
+from connection import Reply
 
 # The two servers read their clocks at different moments.
 _SLACK = {"TTL": 3, "EXPIRETIME": 3, "PTTL": 3000, "PEXPIRETIME": 3000}
@@ -21,11 +22,23 @@ def _agree(call, wanted, got):
         one, other = int(wanted.value), int(got.value)
         # Lua's numbers are doubles, which round the latest times.
         return min(one, other) >= 0 and abs(one - other) <= _SLACK[call.name] + (one >> 52)
+    if call.name in ("XINFO", "XPENDING"):
+        wanted, got = (_without_times(known_differences.without_radix_tree(reply)) for reply in (wanted, got))
     wanted = known_differences.with_torcs_scores(call, wanted)
     return (known_differences.is_too_big_for_both(wanted, got)
             or known_differences.is_time_checked_first(call, wanted, got)
             or known_differences.has_other_words(wanted, got)
             or known_differences.in_order(call, wanted) == known_differences.in_order(call, got))
+
+
+def _without_times(reply):
+    """Those of pending entries: each is an id, perhaps a consumer, a time and a count. Only a time long ago is kept, roughly."""
+    if not reply.has_elements():
+        return reply
+    parts = list(map(_without_times, reply.value))
+    if "".join(part.kind for part in parts) in ("$::", "$$::"):
+        parts[-2] = Reply(":", b"%d" % (int(parts[-2].value) > 10**9))
+    return Reply(reply.kind, tuple(parts))
 
 
 def is_fair_pick(call, wanted, got, content):

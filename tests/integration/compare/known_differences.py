@@ -5,7 +5,8 @@ from connection import Reply
 SENTENCES = []
 _VALUE_BYTES_MAX = 16 << 20
 _REDIS_VALUE_BYTES_MAX = 512 << 20
-_GIVE_SCORES = ("ZSCORE", "ZMSCORE", "ZINCRBY", "ZPOPMIN", "ZPOPMAX", "ZMPOP")
+_GIVE_SCORES = ("ZSCORE", "ZMSCORE", "ZINCRBY", "ZPOPMIN", "ZPOPMAX", "ZMPOP", "BZPOPMIN", "BZPOPMAX", "BZMPOP")
+BLOCKING_POPS = ("BLPOP", "BRPOP", "BLMOVE", "BRPOPLPUSH", "BLMPOP", "BZPOPMIN", "BZPOPMAX", "BZMPOP")
 
 
 def known(sentence):
@@ -81,6 +82,23 @@ def has_other_words(wanted, got):
             or (wanted.is_error(b"ERR This Redis command is not allowed from script") and got.is_error(b"ERR Unknown Redis command")))
 
 
+@known("Scripts may call `XREAD` and `XREADGROUP` with `BLOCK`, which then do not wait.")
+def is_refused_in_scripts(call):
+    if call.name in ("XGROUP", "XINFO"):
+        return call.is_spoiled  # a wrong subcommand gets other words there
+    return any(word.upper() == "BLOCK" for word in call.words)
+
+
+@known("`XINFO STREAM` has 0 for `radix-tree-keys` and `radix-tree-nodes`.")
+def without_radix_tree(reply):
+    return _with_zero_behind(reply, (b"radix-tree-keys", b"radix-tree-nodes", b"idle", b"seen-time"))
+
+
+@known("`SORT` with `BY` and `ALPHA` may put elements of equal weight in another order, and so may `BY nosort` those of a set.")
+def _has_open_order(call):
+    return call.name in ("SORT", "SORT_RO") and call.has_option("BY") and (call.has_option("ALPHA") or ":set" in call.words[1])
+
+
 # scripts.txt has no script that does.
 known("A script may change its own copy of the libraries, which no other script sees.")
 
@@ -90,7 +108,15 @@ def is_too_big_for_both(wanted, got):
 
 
 def is_left_out(call):
-    return _is_not_in_redis(call) or _is_too_big_for_torc_alone(call)
+    return _is_not_in_redis(call) or _is_too_big_for_torc_alone(call) or _has_open_order(call)
+
+
+def _with_zero_behind(reply, names):
+    if not reply.has_elements():
+        return reply
+    before = (None, *(one.value for one in reply.value))
+    return Reply(reply.kind, tuple(Reply(":", b"0") if name in names else _with_zero_behind(one, names)
+                                   for name, one in zip(before, reply.value, strict=False)))
 
 
 def _without_negative_zero(reply):

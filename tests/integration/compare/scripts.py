@@ -3,6 +3,7 @@
 import hashlib
 from pathlib import Path
 
+import known_differences
 from call import Call
 
 UNKNOWN_DIGEST = "f" * 40
@@ -32,6 +33,8 @@ def digest_of(source):
 
 
 def wrap(random, call, own_keys):
+    if known_differences.is_refused_in_scripts(call):
+        call = Call(["PING"])
     keys = list(dict.fromkeys(word for word in call.words if word in own_keys))
     start = random.choice(["", "", "redis.setresp(3) "])
     source = f"{start}return redis.{random.choice(['call', 'pcall'])}(unpack(ARGV))"

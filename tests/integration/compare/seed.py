@@ -16,7 +16,7 @@ from pair import Pair
 NAMES = {"MULTI", "EXEC", "DISCARD", "WATCH", "UNWATCH", "EVAL", "EVALSHA", "EVAL_RO", "EVALSHA_RO", "SCRIPT", "SCAN", "KEYS"}
 
 _READ_ALL = {"string": ["GET"], "hash": ["HGETALL"], "list": ["LRANGE", "0", "-1"], "set": ["SMEMBERS"],
-             "zset": ["ZRANGE", "0", "-1", "WITHSCORES"]}
+             "zset": ["ZRANGE", "0", "-1", "WITHSCORES"], "stream": ["XRANGE", "-", "+"]}
 
 
 def protocol_of(number):
@@ -187,7 +187,7 @@ class Seed:
         for key in self.keys:
             self.session += 1
             name, *rest = _READ_ALL.get(self.type_of(key), ["EXISTS"])
-            reads = [["TYPE", key], [name, key, *rest], ["PEXPIRETIME", key]]
+            reads = [["TYPE", key], [name, key, *rest], ["PEXPIRETIME", key], ["XINFO", "STREAM", key, "FULL", "COUNT", "0"]]
             self.compare([Call(words, topic=f"{words[0]} at the end") for words in reads])
 
     def list_keys(self):

@@ -44,11 +44,13 @@ void exists(Call& call);
 void ttl(Call& call);
 void memory(Call& call);
 void rename(Call& call);
-void sort(Call& call);
 void type(Call& call);
 void echo(Call& call);
 void time(Call& call);
 void publish(Call& call);
+
+// sort_command.cc
+void sort(Call& call);
 
 // hash_commands.cc
 void hdel(Call& call);
@@ -70,6 +72,7 @@ void llen(Call& call);
 void lmove(Call& call);
 void lmpop(Call& call);
 void pop(Call& call);
+void pop_first_list(Call& call);  // BLPOP and BRPOP, but for their timeout
 void lpos(Call& call);
 void push(Call& call);
 void lrange(Call& call);
@@ -98,11 +101,36 @@ void combine_sorted_sets(Call& call);
 void zmpop(Call& call);
 void zscore(Call& call);
 void zpop(Call& call);
+void pop_first_sorted_set(Call& call);  // BZPOPMIN and BZPOPMAX, but for their timeout
 void zrandmember(Call& call);
 void zrange(Call& call);
 void zrank(Call& call);
 void zrem(Call& call);
 void zremrange(Call& call);
 void zscan(Call& call);
+
+// blocking_pops.cc
+void blocking_pop(Call& call);
+
+// stream_commands.cc
+void xadd(Call& call);
+void xdel(Call& call);
+void xlen(Call& call);
+void xrange(Call& call);
+void xsetid(Call& call);
+void xtrim(Call& call);
+
+// stream_reads.cc
+void xread(Call& call);
+
+// stream_group_commands.cc
+void xack(Call& call);
+void xautoclaim(Call& call);
+void xclaim(Call& call);
+void xgroup(Call& call);
+void xpending(Call& call);
+
+// stream_info.cc
+void xinfo(Call& call);
 
 }  // namespace torc::node::commands

@@ -129,18 +129,28 @@ void answer_scan(Call& call, uint64_t cursor, const Elements& found) {
   for (const std::string_view element : found) call.show(element);
 }
 
-PopOptions PopOptions::of(Call& call, ValueType type, std::string_view begin,
-                          std::string_view end) {
-  const size_t side = 2 + call.at_least(1, 1, kNoKeys);
-  PopOptions options{.is_from_end = call.is(side, end)};
-  if (!options.is_from_end && !call.is(side, begin)) call.fail(kSyntaxError);
+PopOptions PopOptions::of(Call& call, ValueType type) {
+  const size_t first = call.is(0, "LMPOP") || call.is(0, "ZMPOP") ? 2 : 3;
+  const size_t side = first + call.at_least(first - 1, 1, kNoKeys);
+  const bool is_list = type == ValueType::kList;
+  PopOptions options{{first, side}, call.is(side, is_list ? "RIGHT" : "MAX")};
+  if (!options.is_from_end && !call.is(side, is_list ? "LEFT" : "MIN")) call.fail(kSyntaxError);
   const bool has_count = call.is_option(side + 1, "COUNT");
   if (has_count) options.count = call.at_least(side + 2, 1, "ERR count should be greater than 0");
   if (call.size() > side + (has_count ? 3 : 1)) call.fail(kSyntaxError);
-  for (size_t i = 2; i < side && options.key == 0 && !call.failed(); ++i) {
-    if (StoredCollection(call, i, type).size() > 0) options.key = i;
-  }
   return options;
+}
+
+size_t first_filled(Call& call, ValueType type, Range keys) {
+  for (size_t i = keys.begin; i < keys.end && !call.failed(); ++i) {
+    if (StoredCollection(call, i, type).size() > 0) return i;
+  }
+  return 0;
+}
+
+bool is_right(Call& call, size_t i) {
+  if (!call.is(i, "LEFT") && !call.is(i, "RIGHT")) call.fail(kSyntaxError);
+  return call.is(i, "RIGHT");
 }
 
 }  // namespace torc::node::commands

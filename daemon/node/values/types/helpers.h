@@ -82,13 +82,17 @@ struct ScanOptions {
 };
 void answer_scan(Call& call, uint64_t cursor, const Elements& found);
 
-// The words of LMPOP and ZMPOP.
+// The words of LMPOP, ZMPOP, BLMPOP and BZMPOP.
 struct PopOptions {
-  size_t key = 0;  // the word that names the first key with a value; 0: none has one
+  Range keys;  // their words
   bool is_from_end = false;
   size_t count = 1;
 
-  static PopOptions of(Call& call, ValueType type, std::string_view begin, std::string_view end);
+  static PopOptions of(Call& call, ValueType type);
 };
+// Of these words, the first that names a key with a value; 0: none does.
+size_t first_filled(Call& call, ValueType type, Range keys);
+// Of the word LEFT or RIGHT.
+bool is_right(Call& call, size_t i);
 
 }  // namespace torc::node::commands

@@ -1,44 +1,19 @@
 // The commands on keys of any type, and those that need no key.
 #include <algorithm>
-#include <cerrno>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "daemon/node/values/types/commands.h"
-#include "daemon/node/values/types/dictionary.h"
-#include "daemon/node/values/types/list.h"
-#include "daemon/node/values/types/sorted_set.h"
+#include "daemon/node/values/types/stored_collection.h"
 
 namespace torc::node::commands {
 namespace {
 
-struct SortOptions {
-  int64_t offset = 0;
-  int64_t count = -1;
-  bool is_descending = false;
-  bool is_alphabetic = false;
-
-  static SortOptions of(Call& call) {
-    SortOptions options;
-    for (size_t i = 2; i < call.size() && !call.failed(); ++i) {
-      if (call.is(i, "ASC") || call.is(i, "DESC")) {
-        options.is_descending = call.is(i, "DESC");
-      } else if (call.is(i, "ALPHA")) {
-        options.is_alphabetic = true;
-      } else if (call.is(i, "LIMIT") && i + 2 < call.size()) {
-        options.offset = std::max<int64_t>(call.integer(++i), 0);
-        options.count = call.integer(++i);
-      } else if (call.is_option(i, "BY") || call.is_option(i, "GET") ||
-                 call.is_option(i, "STORE")) {
-        call.fail("ERR torc's SORT works on one key, and has neither BY, GET nor STORE");
-      } else {
-        call.fail(kSyntaxError);
-      }
-    }
-    return options;
-  }
-};
+// To the key in word 2.
+void copy_value(Call& call) {
+  call.put(2, StoredCollection::copy_of(call, 1));
+  call.key(2).new_entries = 1;
+}
 
 }  // namespace
 
@@ -77,7 +52,7 @@ void rename(Call& call) {
   const bool only_new = call.is(0, "RENAMENX");
   if (only_new && call.exists(2)) return call.reply.integer(0);
   if (call[1] != call[2]) {
-    call.put(2, StoredCollection::copy_of(call, 1));
+    copy_value(call);
     call.put(1, {});
   }
   only_new ? call.reply.integer(1) : call.reply.simple("OK");
@@ -96,7 +71,7 @@ void copy(Call& call) {
   }
   if (call[1] == call[2]) call.fail("ERR source and destination objects are the same");
   const bool copies = call.exists(1) && (replaces || !call.exists(2));
-  if (copies) call.put(2, StoredCollection::copy_of(call, 1));
+  if (copies) copy_value(call);
   call.reply.integer(copies ? 1 : 0);
 }
 
@@ -110,42 +85,13 @@ void memory(Call& call) {
   call.show_count(call[2].size() + StoredCollection::stored_bytes(call, 2));
 }
 
-void sort(Call& call) {
-  const SortOptions options = SortOptions::of(call);
-  const ValueType found = call.key(1).state.type;
-  Members members;
-  if (found == ValueType::kSortedSet) {
-    SortedSet set(call, 1);
-    members = set.members(set.all());
-  } else if (found == ValueType::kSet) {
-    for (const std::string_view name : Dictionary(call, 1, found).elements())
-      members.push_back({0, name});
-  } else {
-    List list(call, 1);
-    for (const std::string_view name : list.elements(list.all())) members.push_back({0, name});
-  }
-  for (ScoredMember& member : members) {
-    errno = 0;
-    const auto number = options.is_alphabetic ? 0 : parse_loose_score(member.name);
-    if (!number || errno == ERANGE)
-      return call.fail("ERR One or more scores can't be converted into double");
-    member.score = *number;
-  }
-  sort_members(call, members);
-  if (options.is_descending) std::ranges::reverse(members);
-  const size_t begin = std::min(static_cast<size_t>(options.offset), members.size());
-  const size_t count = std::min(static_cast<size_t>(options.count), members.size() - begin);
-  answer_members(call, std::span(members).subspan(begin, count), false);
-}
-
 void echo(Call& call) {
   if (call.size() > 2) return call.fail_arity();
   call.size() == 2 ? call.reply.bulk(call[1]) : call.reply.simple("PONG");
 }
 
 void time(Call& call) {
-  call.keyspace.has_read_time = true;
-  const uint64_t ms = call.keyspace.now_ms + call.keyspace.margin_ms;
+  const uint64_t ms = call.now_ms();
   call.reply.array(2);
   call.reply.bulk(std::to_string(ms / 1000));
   call.reply.bulk(std::to_string(ms % 1000 * 1000));

@@ -16,11 +16,6 @@ bool names_right(const Call& call) {
   return equals_word(call[0].substr(0, 1), "R");
 }
 
-bool is_right(Call& call, size_t i) {
-  if (!call.is(i, "LEFT") && !call.is(i, "RIGHT")) call.fail(kSyntaxError);
-  return call.is(i, "RIGHT");
-}
-
 // Shows them, the outermost first. REQUIRES: the list has so many.
 void pop_elements(Call& call, List& list, bool at_right, size_t count) {
   if (count == 0) return;
@@ -94,20 +89,30 @@ void pop(Call& call) {
   pop_elements(call, list, names_right(call), count);
 }
 
+void pop_first_list(Call& call) {
+  const size_t key = first_filled(call, kList, {1, call.size() - 1});
+  if (key == 0) return call.reply.null_array();
+  List list(call, key);
+  call.reply.array(2);
+  call.reply.bulk(call[key]);
+  pop_elements(call, list, call.is(0, "BRPOP"), 1);
+}
+
 void lmpop(Call& call) {
-  const PopOptions options = PopOptions::of(call, kList, "LEFT", "RIGHT");
-  if (options.key == 0) return call.reply.null_array();
-  List list(call, options.key);
+  const PopOptions options = PopOptions::of(call, kList);
+  const size_t key = first_filled(call, kList, options.keys);
+  if (key == 0) return call.reply.null_array();
+  List list(call, key);
   const size_t count = std::min(options.count, list.size());
   call.reply.array(2);
-  call.reply.bulk(call[options.key]);
+  call.reply.bulk(call[key]);
   call.reply.array(count);
   pop_elements(call, list, options.is_from_end, count);
 }
 
 void lmove(Call& call) {
-  const bool from_right = call.size() == 3 || is_right(call, 3);
-  const bool to_right = call.size() > 3 && is_right(call, 4);
+  const bool from_right = call.size() < 5 || is_right(call, 3);
+  const bool to_right = call.size() >= 5 && is_right(call, 4);
   List source(call, 1);
   if (source.size() == 0) return call.reply.null();
   const size_t place = from_right ? source.size() - 1 : 0;

@@ -270,12 +270,26 @@ void zpop(Call& call) {
   taken.set.remove(taken.range);
 }
 
+void pop_first_sorted_set(Call& call) {
+  const size_t key = first_filled(call, kSortedSet, {1, call.size() - 1});
+  if (key == 0) return call.reply.null_array();
+  Outermost taken(call, key, call.is(0, "BZPOPMAX"), 1);
+  call.reply.array(3);
+  call.reply.bulk(call[key]);
+  for (const ScoredMember& member : taken.members) {
+    call.show(member.name);
+    call.show(member.score);
+  }
+  taken.set.remove(taken.range);
+}
+
 void zmpop(Call& call) {
-  const PopOptions options = PopOptions::of(call, kSortedSet, "MIN", "MAX");
-  if (options.key == 0) return call.reply.null_array();
-  Outermost taken(call, options.key, options.is_from_end, options.count);
+  const PopOptions options = PopOptions::of(call, kSortedSet);
+  const size_t key = first_filled(call, kSortedSet, options.keys);
+  if (key == 0) return call.reply.null_array();
+  Outermost taken(call, key, options.is_from_end, options.count);
   call.reply.array(2);
-  call.reply.bulk(call[options.key]);
+  call.reply.bulk(call[key]);
   call.reply.array(taken.members.size());
   for (const ScoredMember& member : taken.members) {
     call.reply.array(2);

@@ -1,0 +1,111 @@
+// Waiters: the blocked commands of this daemon's clients. Each is an ordinary command that is tried
+// again when one of its keys may have something for it, in the order of their arrival. None sleeps
+// beside an element for more than a second while the key can be read. Driven by its Node.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "daemon/node/blocking/wakeups.h"
+
+namespace torc::node {
+
+class Waiters final : public Part {
+ public:
+  // Of all waiters and watched keys, about.
+  static constexpr size_t kBytesMax = 64 << 20;
+
+  Waiters(Runtime& runtime, const ClusterState& cluster, Broker& broker);
+
+  // REQUIRES: the view is set, and the connection has no other waiter.
+  void on_request(RequestId id, BlockingRequest request);
+  void on_unblock(RequestId id, const UnblockRequest& request);
+  // The daemon stops: all waiters, also later ones, are answered as at their timeout.
+  void drain();
+  // To be called after every input. False: there was nothing to do.
+  bool follow_up() { return wakeups_.follow_up(); }
+  void on_deadline(uint64_t cookie) override;
+
+  size_t size() const { return waiters_.size(); }
+
+ private:
+  static constexpr Duration kPollEvery = std::chrono::milliseconds(850);
+  static constexpr Duration kPollPace = std::chrono::milliseconds(100);  // so they share batches
+  // A worker that comes back within this finds its key watched.
+  static constexpr Duration kLinger = std::chrono::seconds(5);
+
+  // Orders arrivals, tries and wake-ups. A waiter is known by that of its arrival.
+  using Tick = uint64_t;
+
+  // The waiters that compete for the elements of one key.
+  struct Line {
+    size_t waiters = 0;
+    size_t blocked = 0;  // of these: asleep, or trying again
+    std::set<Tick> asleep{};
+    uint64_t tries_left = 0;
+    Tick woken = 0;
+    Tick found_empty = 0;  // by a try that began then
+  };
+  struct Watch {
+    std::map<std::string, Line> lines{};  // by BlockingRequest::line
+    bool is_told = false;                 // to the other members
+    bool is_polling = false;
+    std::optional<storage::Version> polled{};  // none: the next poll wakes in any case
+    Instant poll_at{};
+    Instant left_at{};  // by the last waiter
+  };
+  using Watches = std::map<std::string, Watch, std::less<>>;
+  struct Place {
+    Watches::iterator watch;
+    Line* line;
+    bool has_used_try = false;  // one of tries_left
+  };
+  struct Waiter {
+    RequestId id;
+    BlockingRequest request;
+    size_t bytes;
+    std::vector<Place> places{};
+    Deadlines::Handle timer = 0;
+    Tick tried = 0;  // when its last try began
+    bool is_trying = false;
+    bool is_blocked = false;
+    bool is_overdue = false;
+    std::optional<Reply> release{};  // its answer, unless the try under way finds something
+  };
+
+  void enter_lines(Waiter& waiter);
+  void suspend(Tick number, Waiter& waiter);
+  void begin_try(Tick number, Waiter& waiter);
+  void on_tried(Tick number, Reply& reply);
+  void on_fruitless(Tick number, Waiter& waiter, const pb::AtomicOutcome* empty);
+  void on_timeout(Tick number);
+  void release(Tick number, Reply reply);
+  // Its session asks again, with a permit for so many bytes, or without the one that it has.
+  void hand_back(Tick number, size_t reply_bytes);
+  Waiter remove(Tick number);
+
+  void wake(std::string_view name, uint64_t supply);
+  void wake(Watch& watch, uint64_t supply);
+  void dispatch(Line& line);
+  void poll_due();
+  void poll(const std::string& key, Watch& watch);
+
+  Runtime& runtime_;
+  Wakeups wakeups_;
+  std::map<Tick, Waiter> waiters_;
+  std::map<uint32_t, Tick> by_connection_;
+  Watches watches_;
+  std::deque<Watches::iterator> polls_;  // all watches, by poll_at
+  Tick tick_ = 0;
+  size_t bytes_ = 0;
+  bool is_draining_ = false;
+};
+
+}  // namespace torc::node

@@ -1,0 +1,133 @@
+// Stream: a stream with its consumer groups (storage/stream.h). Look-ups of one thing see the
+// changes so far; ranges and counts see the stream as it was. Nothing is stored before store().
+// Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "daemon/node/values/types/stored_collection.h"
+#include "storage/stream.h"
+
+namespace torc::node::commands {
+
+using storage::PendingEntry;
+using storage::StreamGroup;
+using storage::StreamId;
+
+struct StreamEntry {
+  StreamId id;
+  std::string_view fields;  // a flat list
+};
+
+// From `first` up to and with `last`.
+struct IdRange {
+  StreamId first{};
+  StreamId last = StreamId::highest();
+};
+
+class Stream : private StoredCollection {
+ public:
+  // Of a group or a consumer; each pending entry repeats them.
+  static constexpr size_t kNameBytesMax = 1024;
+
+  // That of an absent key is empty, and comes to be when it is stored.
+  Stream(Call& call, size_t word);
+
+  bool exists() const { return !bytes_.empty(); }
+  storage::StreamHead head;
+  // Ends the object's use, and all views. Does nothing if an existing stream has not changed.
+  void store();
+  // Blocked readers may find so many entries.
+  void offer(uint64_t entries) { call_.key(word_).new_entries += entries; }
+
+  // ---- Entries
+
+  // Their places, counted from the oldest.
+  Range places_of(IdRange ids);
+  Range places_behind(StreamId id);
+  std::vector<StreamEntry> entries_in(Range places);
+  std::optional<StreamEntry> find_entry(StreamId id);
+  // 0-0 if it has none.
+  StreamId first_id();
+  // They keep the length in the head. REQUIRES of append(): the id is above all others.
+  void append(StreamId id, const Elements& fields);
+  bool erase_entry(StreamId id);
+  void drop_oldest(size_t count);
+
+  // ---- Groups
+
+  std::optional<StreamGroup> find_group(std::string_view name);
+  std::vector<std::pair<std::string_view, StreamGroup>> groups();
+  void set_group(std::string_view name, const StreamGroup& group);
+  void destroy_group(std::string_view name);
+  // Notes that the group has got this entry, the next behind its last.
+  void advance(StreamGroup& group, StreamId id);
+  // How many entries the group has yet to get; nullopt if deletions hide that.
+  std::optional<int64_t> lag_of(const StreamGroup& group);
+
+  // ---- Consumers
+
+  bool has_consumer(std::string_view group, std::string_view name);
+  size_t count_consumers(std::string_view group);
+  // With the time at which each was last seen.
+  std::vector<std::pair<std::string_view, uint64_t>> consumers(std::string_view group);
+  // Creates it if need be.
+  void touch_consumer(std::string_view group, std::string_view name);
+  // Returns how many entries were pending for it.
+  size_t erase_consumer(std::string_view group, std::string_view name);
+
+  // ---- Pending entries
+
+  // Those of a group, or of one of its consumers.
+  struct Holder {
+    std::string_view group;
+    std::optional<std::string_view> consumer{};
+  };
+  // Ranks that mean something only to pending_in().
+  Range pending_ranks(const Holder& holder, IdRange ids = {});
+  std::vector<std::pair<StreamId, PendingEntry>> pending_in(const Holder& holder, Range ranks);
+  std::optional<PendingEntry> find_pending(std::string_view group, StreamId id);
+  void set_pending(std::string_view group, StreamId id, const PendingEntry& pending);
+  bool erase_pending(std::string_view group, StreamId id);
+
+ private:
+  struct Change {
+    std::optional<std::string_view> before;
+    std::optional<std::string> after;
+  };
+
+  std::optional<std::string_view> get(const std::string& key);
+  void set(std::string key, std::optional<std::string> value);
+  // The same without a look: the caller knows what the key held at first.
+  void note(std::string key, std::optional<std::string_view> before,
+            std::optional<std::string> value);
+  Range ranks_between(std::string_view begin, std::string_view end);
+  Range ranks_under(const std::string& prefix);
+  void check_name(std::string_view name);
+  // Leaves a map without the dropped ranges.
+  void remove_dropped();
+  bool has_gaps_from(StreamId id);
+  int64_t entries_up_to(StreamId id);
+
+  std::string own_root_;  // of a stream that is new, or stored anew
+  std::map<std::string, Change> changes_;
+  size_t changed_bytes_ = 0;
+  std::vector<Range> dropped_;  // ranks in ascending order, with none of changes_
+  std::optional<StreamId> first_id_;
+};
+
+// The first so many of the range; 0: all.
+inline Range first_of(Range range, uint64_t count) {
+  return count == 0 || count >= range.size() ? range : Range{range.begin, range.begin + count};
+}
+
+void show_entry(Call& call, const StreamEntry& entry);
+void show_entries(Call& call, const std::vector<StreamEntry>& entries);
+
+}  // namespace torc::node::commands

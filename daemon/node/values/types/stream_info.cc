@@ -1,0 +1,154 @@
+// XINFO.
+#include <algorithm>
+#include <optional>
+#include <string>
+
+#include "daemon/node/values/types/commands.h"
+#include "daemon/node/values/types/stream_words.h"
+
+namespace torc::node::commands {
+namespace {
+
+class StreamInfo {
+ public:
+  explicit StreamInfo(Call& call) : call_(call), reply_(call.reply), stream_(call, 2) {}
+
+  void answer() {
+    if (!stream_.exists()) return call_.fail("ERR no such key");
+    if (call_.is(1, "CONSUMERS")) return list_consumers(call_[3]);
+    if (call_.is(1, "GROUPS")) return list_groups();
+    if (call_.size() == 3) return describe();
+    const bool has_count = call_.size() == 6 && call_.is(4, "COUNT");
+    if (!call_.is(3, "FULL") || (call_.size() != 4 && !has_count)) return fail_subcommand(call_);
+    if (const int64_t count = has_count ? call_.integer(5) : -1; count >= 0)
+      count_ = static_cast<uint64_t>(count);
+    describe_fully();
+  }
+
+ private:
+  void text(std::string_view name, std::string_view value) {
+    reply_.bulk(name);
+    call_.show(value);
+  }
+  void number(std::string_view name, uint64_t value) {
+    reply_.bulk(name);
+    call_.show_count(value);
+  }
+
+  void show_progress(const StreamGroup& group) {
+    text("last-delivered-id", group.last_id.text());
+    reply_.bulk("entries-read");
+    group.entries_read != StreamGroup::kUnknown ? reply_.integer(group.entries_read)
+                                                : reply_.null();
+    reply_.bulk("lag");
+    const std::optional<int64_t> lag = stream_.lag_of(group);
+    lag ? reply_.integer(*lag) : reply_.null();
+  }
+
+  void list_consumers(std::string_view group) {
+    if (!stream_.find_group(group)) return fail_no_group(call_);
+    const auto consumers = stream_.consumers(group);
+    reply_.array(consumers.size());
+    for (const auto& [name, seen_ms] : consumers) {
+      reply_.map(3);
+      text("name", name);
+      number("pending", stream_.pending_ranks({group, name}).size());
+      number("idle", call_.now_ms() - std::min(call_.now_ms(), seen_ms));
+    }
+  }
+
+  void list_groups() {
+    const auto groups = stream_.groups();
+    reply_.array(groups.size());
+    for (const auto& [name, group] : groups) {
+      reply_.map(6);
+      text("name", name);
+      number("consumers", stream_.count_consumers(name));
+      number("pending", stream_.pending_ranks({name}).size());
+      show_progress(group);
+    }
+  }
+
+  // The first seven fields.
+  void show_head() {
+    const storage::StreamHead& head = stream_.head;
+    number("length", head.length);
+    number("radix-tree-keys", 0);  // clients expect them
+    number("radix-tree-nodes", 0);
+    text("last-generated-id", head.last_id.text());
+    text("max-deleted-entry-id", head.max_deleted_id.text());
+    number("entries-added", head.entries_added);
+    text("recorded-first-entry-id", stream_.first_id().text());
+  }
+
+  void show_entry_at(std::string_view name, size_t place) {
+    reply_.bulk(name);
+    if (stream_.head.length == 0) return reply_.null();
+    for (const StreamEntry& entry : stream_.entries_in({place, place + 1}))
+      show_entry(call_, entry);
+  }
+
+  void describe() {
+    reply_.map(10);
+    show_head();
+    number("groups", stream_.groups().size());
+    show_entry_at("first-entry", 0);
+    show_entry_at("last-entry", stream_.head.length - 1);
+  }
+
+  // Two fields.
+  void show_pending(const Stream::Holder& holder) {
+    const Range all = stream_.pending_ranks(holder);
+    number("pel-count", all.size());
+    const auto shown = stream_.pending_in(holder, first_of(all, count_));
+    reply_.bulk("pending");
+    reply_.array(shown.size());
+    for (const auto& [id, pending] : shown) {
+      reply_.array(holder.consumer ? 3 : 4);
+      call_.show(id.text());
+      if (!holder.consumer) call_.show(pending.consumer);
+      call_.show_count(pending.delivered_ms);
+      call_.show_count(pending.deliveries);
+    }
+  }
+
+  void describe_fully() {
+    reply_.map(9);
+    show_head();
+    reply_.bulk("entries");
+    show_entries(call_, stream_.entries_in(first_of({0, stream_.head.length}, count_)));
+    const auto groups = stream_.groups();
+    reply_.bulk("groups");
+    reply_.array(groups.size());
+    for (const auto& [name, group] : groups) {
+      reply_.map(7);
+      text("name", name);
+      show_progress(group);
+      show_pending({name});
+      const auto consumers = stream_.consumers(name);
+      reply_.bulk("consumers");
+      reply_.array(consumers.size());
+      for (const auto& [consumer, seen_ms] : consumers) {
+        reply_.map(4);
+        text("name", consumer);
+        number("seen-time", seen_ms);
+        show_pending({name, consumer});
+      }
+    }
+  }
+
+  Call& call_;
+  ReplyWriter& reply_;
+  Stream stream_;
+  uint64_t count_ = 10;  // of each list of FULL; 0: all
+};
+
+}  // namespace
+
+void xinfo(Call& call) {
+  if (const std::string flaw = flaw_of_subcommand(call.arguments); !flaw.empty())
+    return call.fail(flaw);
+  StreamInfo(call).answer();
+}
+
+}  // namespace torc::node::commands

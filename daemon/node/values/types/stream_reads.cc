@@ -1,0 +1,161 @@
+// XREAD and XREADGROUP. A read that finds nothing changes nothing.
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "daemon/node/values/types/commands.h"
+#include "daemon/node/values/types/stream_words.h"
+
+namespace torc::node::commands {
+namespace {
+
+class StreamRead {
+ public:
+  explicit StreamRead(Call& call) : call_(call), options_(StreamReadOptions::of(call)) {}
+
+  void run() {
+    const Range keys = options_.keys;
+    for (size_t key = keys.begin; key < keys.end && !call_.failed(); ++key)
+      ids_.push_back(id_for(key));
+    if (call_.failed()) return;
+    // A later stream may fail when an earlier one is stored.
+    std::vector<std::pair<Key*, Key>> before;
+    for (size_t key = keys.begin; key < keys.end && !call_.failed(); ++key) {
+      if (options_.group != 0 && key + 1 < keys.end && call_.spend(work_to_copy(key)))
+        before.emplace_back(&call_.key(key), call_.key(key));
+      read(key, ids_[key - keys.begin]);
+    }
+    for (; call_.is_void() && !before.empty(); before.pop_back())
+      *before.back().first = std::move(before.back().second);
+    end_reply();
+  }
+
+ private:
+  std::string_view group() const { return call_[options_.group]; }
+  std::string_view consumer() const { return call_[options_.group + 1]; }
+  uint64_t work_to_copy(size_t key) {
+    call_.limit_work();
+    return call_.value(key, ValueType::kStream).size();
+  }
+
+  // Behind which it reads. For a group the highest id stands for what is new to it.
+  StreamId id_for(size_t key) {
+    Stream stream(call_, key);
+    const bool is_of_group = options_.group != 0;
+    if (is_of_group && !stream.find_group(group()) && !call_.is_void()) {
+      call_.fail("NOGROUP No such key " + quoted_name(call_[key]) + " or consumer group " +
+                 quoted_name(group()) + " in XREADGROUP with GROUP option");
+    }
+    const size_t word = key + options_.keys.size();
+    if (call_[word] == "$" && is_of_group) {
+      call_.fail(
+          "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history "
+          "of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ "
+          "ID would just return an empty result set.");
+    } else if (call_[word] == ">" && !is_of_group) {
+      call_.fail(
+          "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> "
+          "<consumer> option.");
+    }
+    if (call_[word] == "$") return stream.head.last_id;
+    return call_[word] == ">" ? StreamId::highest() : id_at(call_, word);
+  }
+
+  void read(size_t key, StreamId id) {
+    Stream stream(call_, key);
+    if (options_.group == 0) {
+      show_first(key, stream, stream.places_behind(id));
+    } else if (id == StreamId::highest()) {
+      deliver_new(key, stream);
+    } else {
+      deliver_pending(key, stream, id);
+    }
+  }
+
+  void begin_stream(size_t key) {
+    ++streams_;
+    if (call_.reply.protocol() == Protocol::kResp2) call_.reply.array(2);
+    call_.reply.bulk(call_[key]);
+  }
+
+  std::vector<StreamEntry> show_first(size_t key, Stream& stream, Range places) {
+    if (places.size() == 0) return {};
+    places = first_of(places, options_.count);
+    expect_elements(call_, 4 * places.size());
+    std::vector<StreamEntry> entries = stream.entries_in(places);
+    begin_stream(key);
+    show_entries(call_, entries);
+    return entries;
+  }
+
+  void deliver_new(size_t key, Stream& stream) {
+    std::optional<StreamGroup> state = stream.find_group(group());
+    if (!state) return;  // a page is lacking
+    const Range unread = stream.places_behind(state->last_id);
+    const std::vector<StreamEntry> entries = show_first(key, stream, unread);
+    if (entries.empty()) return;
+    stream.touch_consumer(group(), consumer());
+    for (const StreamEntry& entry : entries) {
+      if (call_.failed()) return;
+      stream.advance(*state, entry.id);
+      if (!options_.acknowledges)
+        stream.set_pending(group(), entry.id, {call_.now_ms(), 1, consumer()});
+    }
+    stream.set_group(group(), *state);
+    stream.offer((unread.size() - 1) / entries.size());  // for so many more reads like this
+    stream.store();
+  }
+
+  void deliver_pending(size_t key, Stream& stream, StreamId behind) {
+    const Stream::Holder holder{group(), consumer()};
+    stream.touch_consumer(group(), consumer());
+    const auto held = stream.pending_in(
+        holder, first_of(stream.pending_ranks(holder, {*behind.next()}), options_.count));
+    begin_stream(key);
+    call_.reply.array(held.size());
+    for (const auto& [id, pending] : held) {
+      if (const std::optional<StreamEntry> entry = stream.find_entry(id)) {
+        show_entry(call_, *entry);
+        stream.set_pending(group(), id, {call_.now_ms(), pending.deliveries + 1, consumer()});
+      } else {
+        call_.reply.array(2);
+        call_.show(id.text());
+        call_.reply.null_array();
+      }
+    }
+    stream.store();
+  }
+
+  void end_reply() {
+    if (streams_ == 0) {
+      if (options_.timeout_ms && options_.group == 0) keep_ids();
+      return call_.reply.null_array();
+    }
+    std::string header;
+    ReplyWriter writer(header, call_.reply.protocol());
+    writer.protocol() == Protocol::kResp2 ? writer.array(streams_) : writer.map(streams_);
+    call_.prepend(header);
+  }
+
+  // So that $ means the same when a blocked command is tried again.
+  void keep_ids() {
+    CollectionWriter words;
+    for (size_t i = 0; i < options_.keys.end; ++i) words.add(call_[i]);
+    for (const StreamId id : ids_) words.add(id.text());
+    call_.keyspace.retry_words = words.take();
+  }
+
+  Call& call_;
+  const StreamReadOptions options_;
+  std::vector<StreamId> ids_;
+  size_t streams_ = 0;  // in the reply
+};
+
+}  // namespace
+
+void xread(Call& call) {
+  StreamRead(call).run();
+}
+
+}  // namespace torc::node::commands

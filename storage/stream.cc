@@ -1,0 +1,161 @@
+#include "storage/stream.h"
+
+#include <algorithm>
+#include <bit>
+#include <utility>
+
+#include "storage/collection.h"
+#include "storage/tree/ordered_map.h"
+
+namespace torc::storage {
+namespace {
+
+// The first byte of a key.
+enum class StreamPart : char { kEntry = 1, kHead, kGroup, kConsumer, kPending, kOwned };
+
+std::string stream_prefix(StreamPart part) {
+  return {std::to_underlying(part)};
+}
+
+std::string with_name(std::string prefix, std::string_view name) {
+  append_fixed(prefix, std::byteswap(static_cast<uint32_t>(name.size())));
+  prefix.append(name);
+  return prefix;
+}
+
+// False if the element is damaged.
+bool add_stream_commands(const std::string& key, const tree::Entry& element, StreamCommands& out) {
+  using std::to_string;
+  FixedReader name(element.key);
+  FixedReader value(element.value);
+  const auto take_group = [&] {
+    return std::string(name.take(std::byteswap(name.take<uint32_t>())));
+  };
+  switch (static_cast<StreamPart>(name.take<char>())) {
+    case StreamPart::kEntry: {
+      const std::optional<Elements> words = decode_collection(element.value);
+      if (!words) return false;
+      out.push_back({"XADD", key, stream_keys::id_in(element.key).text()});
+      out.back().insert(out.back().end(), words->begin(), words->end());
+      break;
+    }
+    case StreamPart::kHead: {
+      const auto head = value.take<StreamHead>();
+      if (head.length == 0) out.push_back({"XADD", key, "MAXLEN", "0", "0-1", "x", "y"});
+      out.push_back({"XSETID", key, head.last_id.text(), "ENTRIESADDED",
+                     to_string(head.entries_added), "MAXDELETEDID",
+                     std::min(head.max_deleted_id, head.last_id).text()});
+      break;
+    }
+    case StreamPart::kGroup: {
+      const auto group = value.take<StreamGroup>();
+      out.push_back({"XGROUP", "CREATE", key, std::string(name.rest()), group.last_id.text(),
+                     "ENTRIESREAD", to_string(group.entries_read)});
+      break;
+    }
+    case StreamPart::kConsumer: {
+      const std::string group = take_group();
+      out.push_back({"XGROUP", "CREATECONSUMER", key, group, std::string(name.rest())});
+      break;
+    }
+    case StreamPart::kPending: {
+      const PendingEntry pending = PendingEntry::of(element.value);
+      out.push_back({"XCLAIM", key, take_group(), std::string(pending.consumer), "0",
+                     stream_keys::id_in(element.key).text(), "TIME",
+                     to_string(pending.delivered_ms), "RETRYCOUNT", to_string(pending.deliveries),
+                     "FORCE", "JUSTID"});
+      break;
+    }
+    case StreamPart::kOwned:
+      break;
+    default:
+      return false;
+  }
+  return name.is_sound() && value.is_sound();
+}
+
+}  // namespace
+
+std::optional<StreamId> StreamId::next() const {
+  if (*this == highest()) return std::nullopt;
+  return StreamId{sequence == UINT64_MAX ? ms + 1 : ms, sequence + 1};
+}
+
+std::optional<StreamId> StreamId::previous() const {
+  if (*this == StreamId()) return std::nullopt;
+  return StreamId{sequence == 0 ? ms - 1 : ms, sequence - 1};
+}
+
+PendingEntry PendingEntry::of(std::string_view value) {
+  FixedReader reader(value);
+  return {reader.take<uint64_t>(), reader.take<uint64_t>(), reader.rest()};
+}
+
+std::string PendingEntry::encode() const {
+  return stream_value(delivered_ms) + stream_value(deliveries) + std::string(consumer);
+}
+
+namespace stream_keys {
+
+std::string entry(StreamId id) {
+  return with_id(stream_prefix(StreamPart::kEntry), id);
+}
+
+std::string head() {
+  return stream_prefix(StreamPart::kHead);
+}
+
+std::string groups() {
+  return stream_prefix(StreamPart::kGroup);
+}
+
+std::string consumers(std::string_view group) {
+  return with_name(stream_prefix(StreamPart::kConsumer), group);
+}
+
+std::string pending(std::string_view group) {
+  return with_name(stream_prefix(StreamPart::kPending), group);
+}
+
+std::string owned(std::string_view group, std::string_view consumer) {
+  return with_name(owned(group), consumer);
+}
+
+std::string owned(std::string_view group) {
+  return with_name(stream_prefix(StreamPart::kOwned), group);
+}
+
+std::string with_id(std::string prefix, StreamId id) {
+  append_fixed(prefix, StreamId{std::byteswap(id.ms), std::byteswap(id.sequence)});
+  return prefix;
+}
+
+StreamId id_in(std::string_view key) {
+  const auto swapped =
+      FixedReader(key.substr(key.size() - std::min(key.size(), sizeof(StreamId)))).take<StreamId>();
+  return {std::byteswap(swapped.ms), std::byteswap(swapped.sequence)};
+}
+
+std::string behind(std::string prefix) {
+  while (prefix.back() == '\xff') prefix.pop_back();  // never the first byte
+  prefix.back() = static_cast<char>(static_cast<uint8_t>(prefix.back()) + 1);
+  return prefix;
+}
+
+}  // namespace stream_keys
+
+Status walk_stream(std::string_view key, std::string_view root, PageSource& pages,
+                   const std::function<Status(StreamCommands commands)>& take) {
+  const std::string name(key);
+  if (!is_root(root)) return {StatusCode::kCorruption, tree::kDamagedWords};
+  return tree::walk(key, root, pages, false, [&](std::span<const tree::Entry> elements) -> Status {
+    StreamCommands commands;
+    for (const tree::Entry& element : elements) {
+      if (!add_stream_commands(name, element, commands))
+        return {StatusCode::kCorruption, tree::kDamagedWords};
+    }
+    return commands.empty() ? Status() : take(std::move(commands));
+  });
+}
+
+}  // namespace torc::storage
