@@ -115,30 +115,13 @@ std::vector<std::string> arguments_for(ValueType type, std::string_view bytes) {
 Status walk_collection(ValueType type, std::string_view key, std::string_view bytes,
                        PageSource& pages,
                        const std::function<Status(std::vector<std::string> arguments)>& take) {
-  using Fault = tree::OrderedMap::Fault;
-  constexpr size_t kBatchElementsMax = 1024;
-  constexpr uint64_t kBatchBytesMax = 4 << 20;
   if (!is_root(bytes)) {
     if (!is_well_formed(type, bytes)) return {StatusCode::kCorruption, tree::kDamagedWords};
     return take(arguments_for(type, bytes));
   }
-  for (size_t begin = 0, count = kBatchElementsMax;;) {
-    tree::OrderedMap map(key, bytes, &pages);
-    const size_t size = type == ValueType::kSortedSet ? map.size() / 2 : map.size();
-    uint64_t bytes_left = count > 1 ? kBatchBytesMax : UINT64_MAX;
-    const auto entries = map.range(begin, std::min(begin + count, size), bytes_left);
-    if (map.fault() == Fault::kReadsTooMuch && count > 1) {
-      count /= 2;
-      continue;
-    }
-    if (map.fault() == Fault::kLacksPages)
-      return {StatusCode::kCorruption, "a page of the collection is missing"};
-    if (entries.empty()) return {StatusCode::kCorruption, tree::kDamagedWords};
-    begin += entries.size();
-    if (Status status = take(arguments_of(type, entries)); !status.ok() || begin == size)
-      return status;
-    count = std::min(2 * count, kBatchElementsMax);
-  }
+  return tree::walk(
+      key, bytes, pages, type == ValueType::kSortedSet,
+      [&](std::span<const tree::Entry> entries) { return take(arguments_of(type, entries)); });
 }
 
 std::optional<std::string> flat_of(ValueType type, std::string_view key, std::string_view root,

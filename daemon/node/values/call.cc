@@ -136,6 +136,7 @@ void Call::copy(size_t from, Key& to) {
   const Key& source = key(from);
   put(to, source.state);
   to.copied_from = source.key_of_pages();
+  to.new_entries = 1;
 }
 
 void Call::expect_listing(uint64_t bytes_min, uint64_t likely_bytes) {
@@ -154,6 +155,11 @@ void Call::expect_listing(uint64_t bytes_min, uint64_t likely_bytes) {
   }
   keyspace.withheld_bytes += bytes;
   fail("BUSY the answer waits for room");
+}
+
+uint64_t Call::now_ms() {
+  keyspace.has_read_time = true;
+  return keyspace.now_ms + keyspace.margin_ms;
 }
 
 void Call::reveal() {
