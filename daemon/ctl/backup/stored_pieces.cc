@@ -6,6 +6,8 @@
 
 #include "daemon/ctl/backup/stored_pages.h"
 
+#include "storage/stream.h"
+
 namespace torc::ctl {
 
 Outcome give_stored(const BackupKey& key, const KeySink& sink) {
@@ -19,12 +21,26 @@ Outcome give_stored(const BackupKey& key, const KeySink& sink) {
   PieceCutter cutter(std::move(head), sink);
   StoredPages pages(key.stores, key.partition);
   Outcome given;
+  const auto status = [&] {
+    pages.forget();
+    return given ? Status() : Status(StatusCode::kIoError, given.error());
+  };
+  const auto give_elements = [&](Words elements) {
+    given = cutter.add_elements(elements);
+    return status();
+  };
+  const auto give_commands = [&](storage::StreamCommands commands) {
+    for (Words& command : commands) {
+      command[key_position(command)] = key.key;
+      if (given) given = cutter.add_command(std::move(command));
+    }
+    return status();
+  };
+  const std::string stored = key.stored_key();
   const Status walked =
-      storage::walk_collection(key.type, key.stored_key(), key.values.front(), pages, [&](Words elements) {
-        pages.forget();
-        given = cutter.add_elements(elements);
-        return given ? Status() : Status(StatusCode::kIoError, given.error());
-      });
+      key.type == storage::ValueType::kStream
+          ? storage::walk_stream(stored, key.values.front(), pages, give_commands)
+          : storage::walk_collection(key.type, stored, key.values.front(), pages, give_elements);
   if (!given) return given;
   return walked.ok() ? cutter.finish(at_ms) : cutter.abandon(walked.message());
 }
