@@ -84,7 +84,7 @@ std::string compare_copies(Cluster& cluster, const std::vector<std::string>& key
         return "of '" + key + "' " + owners->owners.front().name + " holds " + describe(*first) +
                ", and " + owner.name + " " + describe(held);
       }
-      const auto record = storage::RecordView::parse(held.value_or(""));
+      const auto record = storage::RecordView::parse(held ? *held : std::string_view());
       const bool is_over = record && held && !record->is_live(UINT64_MAX - 1);
       if (purged && is_over) {
         return "of '" + key + "' " + owner.name + " still holds " + describe(held);

@@ -59,7 +59,7 @@ StoredKeys::Outcome StoredKeys::visit(std::string_view key, const storage::Recor
                    .type = record.type,
                    .partition = partition,
                    .stores = stores_,
-.database = storage::database_of(key)});
+                   .database = storage::database_of(key)});
 }
 
 }  // namespace torc::ctl

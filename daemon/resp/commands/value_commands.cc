@@ -119,7 +119,8 @@ bool may_need_pages(const Command& command) {
 }
 
 // Makes the step that the action asks for one that waits.
-void request_blocking(const node::Blocking& blocking, const Arguments& arguments, const Connection& connection, Action& action) {
+void request_blocking(const node::Blocking& blocking, const Arguments& arguments,
+                      const Connection& connection, Action& action) {
   // It holds no permit while it waits.
   constexpr size_t kBlockingBytesMax = 64 << 10;
   if (node::command_of(action.request)->steps(0).value().size() > kBlockingBytesMax)
@@ -133,7 +134,8 @@ void request_blocking(const node::Blocking& blocking, const Arguments& arguments
     request.attempt = std::get<node::TransactionRequest>(std::move(action.request));
   }
   std::vector<std::string>& keys = request.keys;
-  for (size_t i = 0; i < blocking.keys; ++i) keys.push_back(connection.stored_key(arguments[blocking.first_key + i]));
+  for (size_t i = 0; i < blocking.keys; ++i)
+    keys.push_back(connection.stored_key(arguments[blocking.first_key + i]));
   std::ranges::sort(keys);
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
   action.request = std::move(request);
@@ -168,7 +170,8 @@ void request_command(const Command& command, const Arguments& arguments, node::L
       request_step(*keys, node::pack_words(arguments), !writes, write_level, connection, action);
   step.set_wants_value(reads || outlook.has_large_reply);
   step.set_publishes(command.publishes());
-  if (is_alone && outlook.blocking) return request_blocking(*outlook.blocking, arguments, connection, action);
+  if (is_alone && outlook.blocking)
+    return request_blocking(*outlook.blocking, arguments, connection, action);
   if (!is_single_read) return;
   auto& read = std::get<node::AtomicRequest>(action.request);
   read.level = connection.read_level;

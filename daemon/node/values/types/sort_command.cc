@@ -60,7 +60,8 @@ struct SortedElement {
 bool reach_for_sort(Call& call, std::string_view key) {
   call.limit_work();
   if (!call.spend(50 + key.size())) return false;
-  if (const std::string error = reach_key(call.database(), key, call.caller(), call.keyspace); !error.empty())
+  if (const std::string error = reach_key(call.database(), key, call.caller(), call.keyspace);
+      !error.empty())
     call.fail(error);
   return !call.failed();
 }

@@ -82,7 +82,8 @@ class StreamRead {
   std::vector<StreamEntry> show_first(size_t key, Stream& stream, Range places) {
     if (places.size() == 0) return {};
     places = first_of(places, options_.count);
-    expect_elements(call_, 4 * places.size());
+    const uint64_t bytes_min = places.size() * kShownEntryBytesMin;
+    call_.expect_listing(bytes_min, bytes_min);
     std::vector<StreamEntry> entries = stream.entries_in(places);
     begin_stream(key);
     show_entries(call_, entries);
