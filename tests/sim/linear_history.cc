@@ -86,6 +86,7 @@ std::string LinearHistory::comparable(pb::AtomicOutcome outcome) {
   for (pb::StepOutcome& step : *outcome.mutable_steps()) {
     if (step.type() != std::to_underlying(storage::ValueType::kString)) step.clear_value();
   }
+  outcome.clear_supplies();  // the daemon keeps them
   return outcome.SerializeAsString();
 }
 

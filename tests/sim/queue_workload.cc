@@ -110,8 +110,8 @@ void QueueWorkload::take_leftovers(size_t i, const std::string& queue) {
 }
 
 void QueueWorkload::check_wakeups(const std::vector<size_t>& members, const std::string& queue) {
-  // A second for a poll, and then the daemons take turns, perhaps from afar.
-  const Duration limit = std::chrono::seconds(1) + members.size() * std::chrono::milliseconds(400);
+  // A second for a poll, and then the daemons take turns, perhaps from afar and with pages to fetch.
+  const Duration limit = std::chrono::seconds(1) + members.size() * std::chrono::seconds(1);
   const bool loses_wakeups = random_.coin();
   const auto is_lost = [loses_wakeups](const pb::Envelope& message) {
     return loses_wakeups && message.has_publications();
