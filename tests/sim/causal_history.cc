@@ -32,7 +32,8 @@ void CausalHistory::read(const std::string& key, uint64_t began_at,
   if (found.size() != values.size()) fail(key, "", "a value twice");
   for (const std::string& value : found) {
     if (!possible.contains(value)) fail(key, value, "a value that was never written");
-    if (gone.contains(value)) fail(key, value, "a value that was replaced comes back");
+    if (gone.contains(value) && !returning_.contains(value))
+      fail(key, value, "a value that was replaced comes back");
   }
   for (const std::string& value : expected) {
     if (!found.contains(value) && !replaced.contains(value)) {

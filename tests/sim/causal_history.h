@@ -26,6 +26,8 @@ class CausalHistory {
     for (const Id write : weak_) acknowledge(write);
     weak_.clear();
   }
+  // It may come back after it was replaced. It still may not be lost.
+  void let_return(const std::string& value) { returning_.insert(value); }
   // It was refused in words that say it never takes effect.
   void refuse(Id write) { writes_[write].refused = true; }
 
@@ -48,6 +50,7 @@ class CausalHistory {
 
   std::vector<Write> writes_;
   std::vector<Id> weak_;
+  std::set<std::string> returning_;
   std::map<std::string, std::vector<Id>> by_key_;
   uint64_t events_ = 0;
   std::string violation_;

@@ -60,6 +60,10 @@ void CausalWorkload::read(size_t i, size_t key, size_t client) {
     }
     ++reads_;
     history_.read(cart_of(key), began_at, got->values);
+    // It may show a majority's write that has yet to try again, under another version.
+    for (const std::string& value : got->values) {
+      if (began_at == 0 && !weak_values_.contains(value)) history_.let_return(value);
+    }
     check();
     if (client == kNoClient) return;
     clients_[client].known[key] = *got;
@@ -89,6 +93,9 @@ void CausalWorkload::write(size_t i, size_t key, size_t client) {
     do {
       request.values.push_back("c" + std::to_string(++values_));
       ids.push_back(history_.begin_write(request.key, request.values.back(), seen));
+      if (is_weak) weak_values_.insert(request.values.back());
+      // Purges wait for a stand-in for seconds here, not for hours.
+      if (request.level.kind == node::Level::kSloppy) history_.let_return(request.values.back());
     } while (random_.chance(100'000));
   }
   ++running_;

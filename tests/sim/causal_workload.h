@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -54,6 +55,7 @@ class CausalWorkload {
   std::vector<Client> clients_;
   Random random_;
   CausalHistory history_;
+  std::set<std::string> weak_values_;
   uint64_t values_ = 0;
   uint64_t writes_ = 0;
   uint64_t reads_ = 0;

@@ -208,7 +208,8 @@ struct FakeNode : SessionEnv {
     node::Keyspace keyspace{.keys = keys, .now_ms = static_cast<uint64_t>(now_ms)};
     outcome = node::apply(request.command, keyspace);
     if (outcome.refused_bytes() > 0) return node::LargeReply{outcome.refused_bytes()};
-    for (const auto& [name, state, is_written] : keys) {
+    for (const node::Key& key : keys) {
+      const auto& [name, state, is_written] = std::tie(key.name, key.state, key.is_written);
       if (!state.value) {
         store.erase(std::string(name));
       } else if (is_written) {

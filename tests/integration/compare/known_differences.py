@@ -82,11 +82,11 @@ def has_other_words(wanted, got):
             or (wanted.is_error(b"ERR This Redis command is not allowed from script") and got.is_error(b"ERR Unknown Redis command")))
 
 
-@known("Scripts may call `XREAD` and `XREADGROUP` with `BLOCK`, which then do not wait.")
+@known("Scripts may call blocking pops, and `XREAD` and `XREADGROUP` with `BLOCK`, which then do not wait.")
 def is_refused_in_scripts(call):
     if call.name in ("XGROUP", "XINFO"):
         return call.is_spoiled  # a wrong subcommand gets other words there
-    return any(word.upper() == "BLOCK" for word in call.words)
+    return call.name in BLOCKING_POPS or any(word.upper() == "BLOCK" for word in call.words)
 
 
 @known("`XINFO STREAM` has 0 for `radix-tree-keys` and `radix-tree-nodes`.")

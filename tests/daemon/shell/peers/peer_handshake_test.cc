@@ -27,7 +27,10 @@ TlsContext with_groups(const char* groups) {
 
 struct Caller : OutgoingLink::Owner {
   void on_link_dirty(OutgoingLink& /*link*/) override {}
-  void on_link_lost(OutgoingLink& /*link*/, const char* /*reason*/) override { is_lost = true; }
+  void on_link_lost(OutgoingLink& /*link*/, const char* /*reason*/,
+                    membership::StreamLoss /*loss*/) override {
+    is_lost = true;
+  }
   void on_link_refused(OutgoingLink& /*link*/, std::string_view words) override {
     refusals.emplace_back(words);
   }
