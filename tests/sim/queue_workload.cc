@@ -110,8 +110,9 @@ void QueueWorkload::take_leftovers(size_t i, const std::string& queue) {
 }
 
 void QueueWorkload::check_wakeups(const std::vector<size_t>& members, const std::string& queue) {
-  // A second for a poll, and then the daemons take turns, perhaps from afar and with pages to fetch.
-  const Duration limit = std::chrono::seconds(1) + members.size() * std::chrono::seconds(1);
+  // A second for a poll. Then the daemons take turns, which on slow links can take as long as any
+  // request.
+  const Duration limit = std::chrono::seconds(1) + members.size() * Cluster::kRequestTimeout;
   const bool loses_wakeups = random_.coin();
   const auto is_lost = [loses_wakeups](const pb::Envelope& message) {
     return loses_wakeups && message.has_publications();
@@ -123,7 +124,7 @@ void QueueWorkload::check_wakeups(const std::vector<size_t>& members, const std:
   const size_t before = taken_.size();
   for (const size_t i : members) {
     cluster_.node(i).set_sieve(is_lost);
-    pop(i, {queue}, 20'000);
+    pop(i, {queue}, 120'000);
   }
   cluster_.run_for(random_.between(Duration(0), std::chrono::seconds(2)));
   push(producer, queue, members.size());

@@ -116,7 +116,11 @@ Outcome Draft::run(const Command& command) {
 }
 
 bool Draft::has_done_enough() const {
-  return answer_bytes_ > kAnswerBytesMax ||
+  // A checkpoint pushes only so much down, so a root that is behind gets one for each command.
+  constexpr size_t kBacklogBytesMax = 1 << 20;
+  const bool is_behind = run_.has_effect && record_.value.size() > kBacklogBytesMax &&
+                         needs_checkpoint() && storage::generation_of(record_.value) != 0;
+  return is_behind || answer_bytes_ > kAnswerBytesMax ||
          (facts_.pages != nullptr && facts_.pages->has_used_enough()) ||
          work_ > (facts_.may_take_long ? kWorkMax : kQuickWorkMax);
 }
