@@ -375,9 +375,8 @@ class Checkpointer {
 
   void finish(Draft& top) {
     const std::string node = encode(top);
-    // A spare number keeps its old page, which may be large.
-    const size_t spare = std::min(kSpareNumbersMax, 2 * result_.written.size());
-    for (; free_.size() > spare; free_.pop_front()) result_.deleted.push_back(free_.front());
+    for (; free_.size() > kSpareNumbersMax; free_.pop_front())
+      result_.deleted.push_back(free_.front());
     std::string free_numbers;
     for (const uint64_t number : free_) append_varint(free_numbers, number);
     for (const auto& [checksum, page] : replaced_) append_varint(free_numbers, page.number);
