@@ -10,6 +10,7 @@ class Call:
     inner: "Call | None" = None  # of a script: the command whose reply it returns
     queued: list = field(default_factory=list)  # of EXEC: the calls whose replies it returns
     is_spoiled: bool = False
+    has_lua_maps: bool = False  # a script calls it after redis.setresp(3)
     topic: str = ""  # for the report, where the name says too little
 
     @property

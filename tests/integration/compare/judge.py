@@ -22,9 +22,10 @@ def _agree(call, wanted, got):
         one, other = int(wanted.value), int(got.value)
         # Lua's numbers are doubles, which round the latest times.
         return min(one, other) >= 0 and abs(one - other) <= _SLACK[call.name] + (one >> 52)
+    wanted, got = (known_differences.with_sorted_maps(call, reply) for reply in (wanted, got))
     if call.name in ("XINFO", "XPENDING"):
         wanted, got = (_without_times(known_differences.without_radix_tree(reply)) for reply in (wanted, got))
-    wanted = known_differences.with_torcs_scores(call, wanted)
+    wanted = known_differences.with_torcs_scores(call, known_differences.with_escaped_names(wanted))
     return (known_differences.is_too_big_for_both(wanted, got)
             or known_differences.is_time_checked_first(call, wanted, got)
             or known_differences.has_other_words(wanted, got)

@@ -1,5 +1,7 @@
 """Where torc answers otherwise than Redis 7.0. Each sentence must stand in docs/COMMANDS.md."""
 
+import re
+
 from connection import Reply
 
 SENTENCES = []
@@ -94,6 +96,22 @@ def without_radix_tree(reply):
     return _with_zero_behind(reply, (b"radix-tree-keys", b"radix-tree-nodes", b"idle", b"seen-time"))
 
 
+@known(r"`NOGROUP` errors write the bytes of a name that are not printable ASCII as `\xff`.")
+def with_escaped_names(wanted):
+    if not wanted.is_error(b"NOGROUP"):
+        return wanted
+    return Reply(wanted.kind, re.sub(rb"[^ -~]", lambda match: b"\\x%02x" % match[0][0], wanted.value))
+
+
+@known("After `redis.setresp(3)`, a script that returns the reply of `XINFO`, `XREAD` or `XREADGROUP` may order a map's keys otherwise.")
+def with_sorted_maps(call, reply):
+    if not call.has_lua_maps:
+        return reply
+    if call.name == "XINFO":
+        return _sorted_info(reply) if call.words[1].upper() == "STREAM" else _sorted_infos(reply)
+    return _sorted(reply, 2) if call.name in ("XREAD", "XREADGROUP") else reply
+
+
 @known("`SORT` with `BY` and `ALPHA` may put elements of equal weight in another order, and so may `BY nosort` those of a set.")
 def _has_open_order(call):
     return call.name in ("SORT", "SORT_RO") and call.has_option("BY") and (call.has_option("ALPHA") or ":set" in call.words[1])
@@ -117,6 +135,19 @@ def _with_zero_behind(reply, names):
     before = (None, *(one.value for one in reply.value))
     return Reply(reply.kind, tuple(Reply(":", b"0") if name in names else _with_zero_behind(one, names)
                                    for name, one in zip(before, reply.value, strict=False)))
+
+
+def _sorted_info(reply):
+    """RESP2 shows a map as an array, so the maps within are known by their names."""
+    if not reply.has_elements():
+        return reply
+    before = (None, *(one.value for one in reply.value))
+    parts = (_sorted_infos(one) if name in (b"groups", b"consumers") else one for name, one in zip(before, reply.value, strict=False))
+    return _sorted(Reply(reply.kind, tuple(parts)), 2)
+
+
+def _sorted_infos(reply):
+    return Reply(reply.kind, tuple(map(_sorted_info, reply.value))) if reply.has_elements() else reply
 
 
 def _without_negative_zero(reply):

@@ -37,6 +37,7 @@ def wrap(random, call, own_keys):
         call = Call(["PING"])
     keys = list(dict.fromkeys(word for word in call.words if word in own_keys))
     start = random.choice(["", "", "redis.setresp(3) "])
+    call.has_lua_maps = bool(start)
     source = f"{start}return redis.{random.choice(['call', 'pcall'])}(unpack(ARGV))"
     name = "EVAL" if call.name == "PFCOUNT" else random.choice(["EVAL"] * 4 + ["EVAL_RO"])  # a known difference
     return Call([name, source, str(len(keys)), *keys, *call.words], inner=call)
