@@ -27,10 +27,10 @@ def blocked_at(daemon):
     return CLIENTS[daemon].info("clients")["blocked_clients"]
 
 
-def block(daemon, *commands):
+def block(daemon, *commands, database=0):
     """A connection that has sent the commands, and waits in the first."""
     before = blocked_at(daemon)
-    connection = redis.Connection(port=PORTS[daemon], decode_responses=True, socket_timeout=20)
+    connection = redis.Connection(port=PORTS[daemon], db=database, decode_responses=True, socket_timeout=20)
     connection.send_packed_command(connection.pack_commands([command.split() for command in commands]))
     wait_until("it blocks", lambda: blocked_at(daemon) > before)
     time.sleep(0.05)  # for its first try
@@ -72,6 +72,15 @@ def streams():
     expect("pending", CLIENTS[2].xpending("events", "workers")["pending"], 4)
     ids = [CLIENTS[i % 3].xadd("events", {"n": i}) for i in range(60)]
     expect("ids rise through all daemons", [entry[0] for entry in CLIENTS[0].xrange("events", min=ids[0])], ids)
+
+
+def databases():
+    waiter = block(0, "BLPOP jobs 0", database=3)
+    run(1, "RPUSH jobs other")
+    redis.Redis(port=PORTS[1], db=3).rpush("jobs", "own")
+    expect("the element of its database", waiter.read_response(), ["jobs", "own"])
+    expect("that of database 0 stays", run(2, "LPOP jobs"), "other")
+    wakeups(database=3)
 
 
 def order():
@@ -145,11 +154,12 @@ def large_stream():
     expect("the next", CLIENTS[0].xreadgroup("g", "ann", {"long2": ">"}, count=1)[0][1][0][0], "2001-0")
 
 
-def wakeups():
+def wakeups(database=0):
+    pusher = redis.Redis(port=PORTS[1], db=database)
     delays = []
     for _ in range(11):
-        waiter = block(0, "BLPOP quick 0")
-        run(1, "RPUSH quick x")
+        waiter = block(0, "BLPOP quick 0", database=database)
+        pusher.rpush("quick", "x")
         began = time.monotonic()
         waiter.read_response()
         delays.append(time.monotonic() - began)
