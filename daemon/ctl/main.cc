@@ -481,14 +481,16 @@ int main(int argc, char** argv) {
   CLI::App* get_command = command("get", "print a key's value, or its siblings",
                                   [&](Client& client) { return get(client, key, level, json); });
   get_command->add_option("KEY", key, "the key of a string, or a causal key")->required();
-  get_command->add_option("--level", level, "one, quorum, all or a number of replicas [quorum]");
+  get_command->add_option("--level", level, "one, quorum, all or a number of replicas [quorum]")
+      ->type_name("LEVEL");
   CLI::App* put_command = command("put", "set a key's value", [&](Client& client) {
     return put(client, key, value, level, json);
   });
   put_command->add_option("KEY", key, "the key to set")->required();
   put_command->add_option("VALUE", value, "its value; - reads standard input")->required();
-  put_command->add_option("--level", level,
-                          "one, sloppy, quorum, all or a number of replicas [quorum]");
+  put_command
+      ->add_option("--level", level, "one, sloppy, quorum, all or a number of replicas [quorum]")
+      ->type_name("LEVEL");
   command("del", "delete a key", [&](Client& client) { return del(client, key, json); })
       ->add_option("KEY", key, "the key to delete")
       ->required();
