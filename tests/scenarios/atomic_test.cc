@@ -22,10 +22,12 @@ struct AtomicStory : Story {
   // Stores "k" again and changes nothing: the coordinator of a transaction dies before its commit.
   void rewrite() {
     const std::string stored = storage::data_key(newest_view()->partition_of("k"), "k");
-    const auto has_intent = [&] {
-      const std::string held = node(0).disk().read(stored).value_or("");
+    const auto has_intent_at = [&](size_t i) {
+      const std::string held = node(i).disk().read(stored).value_or("");
       return !storage::RecordView::parse(held)->lock.empty();
     };
+    // It goes to only a majority of the owners.
+    const auto has_intent = [&] { return has_intent_at(0) || has_intent_at(1); };
     submit(2, calls_on({"k", "other"}, {{"MSET", "k", "lost", "other", "lost"}}),
            [](const node::Reply*) {});
     for (const Instant end = now() + seconds(1); !has_intent() && now() < end;)

@@ -53,22 +53,27 @@ TEST_CASE("pipeline rules: a read waits for a store that is on its way") {
 }
 
 TEST_CASE("pipeline rules: SET NX would fail for a key that was gone before the SET ahead of it") {
+  const auto tell = [](WriteStory& story, const std::string& job, const std::string& lock) {
+    story.prepare(lock, "taken");
+    story.hold_key(kX, job, true);
+    const auto sent = story.begin_all(kX, {put_request(job, "1"), setnx_request(lock, "mine")});
+    story.run_for(milliseconds(20));
+    story.node(kX).pause();
+    story.run_for(milliseconds(50));
+    Answers heard{story.run(kY, put_request(lock, "free")), story.read(kY, job)};
+    story.let_pass(kX);
+    story.run_for(milliseconds(50));
+    story.node(kX).resume();
+    heard.push_back(story.await(sent[0]));
+    heard.push_back(story.await(sent[1]));
+    return heard;
+  };
   check_needed(Rule::kCheckUnchanged, {"OK, (nothing), OK, TIMEOUT", "OK, (nothing), OK, not done"},
-               [](WriteStory& story) {
-                 story.prepare("lock", "taken");
-                 story.hold_key(kX, kJob, true);
-                 const auto sent =
-                     story.begin_all(kX, {put_request(kJob, "1"), setnx_request("lock", "mine")});
-                 story.run_for(milliseconds(20));
-                 story.node(kX).pause();
-                 story.run_for(milliseconds(50));
-                 std::vector heard{story.run(kY, put_request("lock", "free")),
-                                   story.read(kY, kJob)};
-                 story.let_pass(kX);
-                 story.run_for(milliseconds(50));
-                 story.node(kX).resume();
-                 heard.push_back(story.await(sent[0]));
-                 heard.push_back(story.await(sent[1]));
+               [&](WriteStory& story) {
+                 // By chance X looks at its timers before its messages, and then cuts the group.
+                 Answers heard;
+                 for (int i = 0; i < 20 && (i == 0 || heard.back() == "(returned)"); ++i)
+                   heard = tell(story, kJob + std::to_string(i), "lock" + std::to_string(i));
                  return heard;
                });
 }

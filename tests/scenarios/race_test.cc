@@ -19,6 +19,13 @@ using std::chrono::seconds;
 
 using Replies = std::vector<node::Reply>;
 
+// Of the request, or of its step.
+bool is_error(const node::Reply& reply) {
+  const auto* const atomic = std::get_if<node::AtomicReply>(&reply);
+  return atomic != nullptr ? !atomic->outcome.steps(0).error().empty()
+                           : std::holds_alternative<node::ErrorReply>(reply);
+}
+
 struct RaceStory : CausalStory {
   explicit RaceStory(size_t nodes = 3) : CausalStory(ClusterOptions{.nodes = nodes}) {
     run_for(seconds(10));
@@ -116,8 +123,7 @@ TEST_CASE("races: of causal and ordinary writes one kind gets WRONGTYPE, and the
     const bool is_causal = !is_wrong_type(replies[0]);
     for (size_t i = 0; i < 4; ++i) {
       const bool wins = is_causal == (i < 2);
-      CHECK_MESSAGE(wins != std::holds_alternative<node::ErrorReply>(replies[i]),
-                    heard_of(replies[i]));
+      CHECK_MESSAGE(wins != is_error(replies[i]), heard_of(replies[i]));
       CHECK(wins != is_wrong_type(replies[i]));
     }
     if (is_causal) {

@@ -89,7 +89,9 @@ TEST_CASE("transaction rules: a single look would see a half") {
   check_needed(Rule::kReadTwice, {"OK, new new", "OK, old new"}, [](WriteStory& story) {
     const auto late = stall(story, calls_on({"a", "b"}, {{"MGET", "a", "b"}}),
                             [](const Entry& entry) { return entry.key == "b"; });
-    return Answers{story.run(kY, set_both("new")), story.finish(kX, late)};
+    const std::string done = story.run(kY, set_both("new"));
+    story.run_for(milliseconds(50));  // a look that meets an intent would go on with locks
+    return Answers{done, story.finish(kX, late)};
   });
 }
 

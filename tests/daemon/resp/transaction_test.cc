@@ -156,7 +156,7 @@ TEST_CASE(
 
 TEST_CASE("transaction: after an error nothing of it is carried out") {
   for (const std::string& bytes :
-       {command({"NOSUCH"}), command({"GET"}), command({"BLPOP", "k", "1"}),
+       {command({"NOSUCH"}), command({"GET"}), command({"SWAPDB", "0", "1"}),
         command({"CLIENT", "NOSUCH"}), command({"CLIENT", "SETNAME"}),
         command({"GET", std::string(70'000, 'k')}), command({"MULTI", "x"}),
         command({"DISCARD", "x"}), command({"WATCH"}), command({"UNWATCH", "x"}),

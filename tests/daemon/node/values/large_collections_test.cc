@@ -230,12 +230,17 @@ TEST_CASE("large collections: a command asks for the pages of a level together")
   Words fields{"HMGET", "h1"};
   for (int i = 0; i < 200; ++i) fields.push_back(std::to_string(i));
   for (const Words& words : {fields, Words{"HGETALL", "h1"}, Words{"SUNION", "s1", "s2"},
-                             Words{"ZRANGE", "z1", "0", "-1"}, Words{"COPY", "z1", "z2"}}) {
+                             Words{"ZRANGE", "z1", "0", "-1"}}) {
     database.forget_pages();
     database.run(words);
     CHECK(database.store.fetched.size() > 40);
     CHECK(database.runs <= 6);
   }
+  // Its pages are copied after the run, which needs none.
+  database.forget_pages();
+  CHECK(database.run({"COPY", "z1", "z2"}) == ":1\r\n");
+  CHECK(database.store.fetched.empty());
+  CHECK(database.run({"ZRANGE", "z2", "0", "-1"}) == database.run({"ZRANGE", "z1", "0", "-1"}));
   for (const Words& words :
        {Words{"ZRANGEBYSCORE", "z1", "2000", "2001"}, Words{"SINTER", "s1", "x1"},
         Words{"ZINTER", "2", "z1", "x1"}, Words{"ZREMRANGEBYRANK", "z1", "2", "-1"}}) {

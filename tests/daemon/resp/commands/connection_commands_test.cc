@@ -54,8 +54,8 @@ TEST_CASE("connection: an unknown command is named with its first arguments, bou
 
 TEST_CASE("connection: commands that torc cannot have are refused with the reason") {
   Talk talk;
-  CHECK(talk.say({"blpop", "a", "1"}) ==
-        "-ERR 'BLPOP' waits for other clients, and torc is no job queue\r\n");
+  CHECK(talk.say({"swapdb", "0", "1"}) ==
+        "-ERR 'SWAPDB' would have to move all keys of two databases at one moment\r\n");
   for (const std::string name : {"OBJECT", "LCS"}) {
     CHECK(talk.say({name, "x"}) ==
           "-ERR '" + name + "' is not available in this version of torc\r\n");
