@@ -117,7 +117,9 @@ TEST_CASE("page rules: a root that came before its pages could stay without them
 }
 
 TEST_CASE("page rules: the checkpoint of a root that loses would overwrite that of the winner") {
-  check_needed(Rule::kCheckpointAgreed, {"12, x", "12, UNAVAILABLE"}, [](WriteStory& story) {
+  // A large root would travel as a parcel, which a story cannot hold.
+  constexpr size_t kSmallBytesMax = 4096;
+  const auto tell = [](WriteStory& story) {
     // One owner hears nothing of the root, and at most one stores it.
     const auto write = [&](node::Request request, size_t missed, std::optional<size_t> storer) {
       story.cut_short(kX, std::move(request), [=](size_t owner, const Entry& entry) {
@@ -132,7 +134,9 @@ TEST_CASE("page rules: the checkpoint of a root that loses would overwrite that 
     write(calls_on({"list"}, {{"RPUSH", "list", "x"}}), kB, kA);
     write(calls_on({"list"}, {{"RPUSH", "list", "y"}}), kA, std::nullopt);
     return Answers{length, story.run_without({kB}, kY, read_place(12))};
-  });
+  };
+  check_needed(Rule::kCheckpointAgreed, {"12, x", "12, UNAVAILABLE"}, tell,
+               ClusterOptions().promise_slots, std::chrono::hours(1), kSmallBytesMax);
 }
 
 TEST_CASE("page rules: a root that came late would find its pages swept") {

@@ -31,9 +31,11 @@ class WriteStory : public Story {
 
   explicit WriteStory(node::RuleSet rules = {},
                       size_t promise_slots = ClusterOptions().promise_slots,
-                      Duration pass_interval = std::chrono::hours(1))
+                      Duration pass_interval = std::chrono::hours(1),
+                      size_t summary_bytes_min = ClusterOptions().summary_bytes_min)
       : Story(
             ClusterOptions{.nodes = 6,
+                           .summary_bytes_min = summary_bytes_min,
                            .promise_slots = promise_slots,
                            .repair = {.pass_interval = pass_interval, .settle_time = pass_interval},
                            .rules = rules}) {
