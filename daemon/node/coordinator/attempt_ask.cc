@@ -283,12 +283,14 @@ void Attempt::fetch_value(const Copy& copy) {
   if (is_coming || !has_room_for(copy.bytes)) return;
   if (const ReplicaSet sources = copy.sources & round_.reachable() & ~fetched_)
     return fetch(round_.best_of(sources));
-  // All are sending it. To ask for more would make a slow link slower, but it may have been lost.
+  // All are sending it. To ask for more would make a slow link slower.
   const ReplicaSet senders = copy.sources & round_.reachable();
   if (!is_large && senders != 0 && (senders & ~fetching_) == 0) {
-    const Duration patience =
-        std::clamp(2 * usual(&Link::read_limit, senders), 2 * kResendAfter, 8 * kResendAfter);
-    if (now() - fetching_since_ >= patience) fetch(round_.best_of(senders));
+    // A slow link brings other answers meanwhile. If none comes, it has been lost.
+    Instant heard = fetching_since_;
+    for_each_of(senders,
+                [&](uint32_t owner) { heard = std::max(heard, round_.link(owner).heard_at); });
+    if (now() - heard >= 8 * kResendAfter) fetch(round_.best_of(senders));
     return;
   }
   if ((fetching_ & round_.reachable() & copy.sources) != 0 &&
