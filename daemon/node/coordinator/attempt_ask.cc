@@ -285,7 +285,14 @@ void Attempt::fetch_value(const Copy& copy) {
     return fetch(round_.best_of(sources));
   // All are sending it. To ask for more would make a slow link slower.
   const ReplicaSet senders = copy.sources & round_.reachable();
-  if (!is_large && senders != 0 && (senders & ~fetching_) == 0) return;
+  if (!is_large && senders != 0 && (senders & ~fetching_) == 0) {
+    // A slow link brings other answers meanwhile. If none comes, it has been lost.
+    Instant heard = fetching_since_;
+    for_each_of(senders,
+                [&](uint32_t owner) { heard = std::max(heard, round_.link(owner).heard_at); });
+    if (now() - heard >= 8 * kResendAfter) fetch(round_.best_of(senders));
+    return;
+  }
   if ((fetching_ & round_.reachable() & copy.sources) != 0 &&
       (is_large || now() - fetching_since_ < kResendAfter)) {
     if (now() - fetching_since_ < 4 * kLeaseMax || now() < extended_until_) return;
