@@ -298,7 +298,7 @@ std::string usual_spelling(std::string_view word) {
 std::expected<CommandLine, ConfigError> read_command_line(int argc, const char* const* argv,
                                                           const Environment& environment) {
   CLI::App app{"torcd: one daemon of a torc cluster", "torcd"};
-  app.get_formatter()->column_width(32);  // each flag on one line
+  app.get_formatter()->column_width(38);  // each flag on one line
   std::array<std::string, kOptions.size()> texts;
   std::array<bool, kOptions.size()> switches{};
   std::array<CLI::Option*, kOptions.size()> options{};

@@ -155,9 +155,10 @@ void sort(Call& call) {
   for (size_t i = 0; i < results && !call.failed(); ++i) {
     const auto value = look_up_pattern(call, options.gets[i % options.gets.size()],
                                        elements[begin + i / options.gets.size()].name);
+    stored_bytes += 8 + value.value_or("").size();
     if (!stores) {
       value ? call.show(*value) : call.reply.null();
-    } else if ((stored_bytes += 8 + value.value_or("").size()) <= TransactionRequest::kBytesMax &&
+    } else if (stored_bytes <= TransactionRequest::kBytesMax &&
                value.value_or("").size() <= storage::kElementBytesMax) {
       stored.add(value.value_or(""));
     } else {
