@@ -121,14 +121,14 @@ void QueueWorkload::check_wakeups(const std::vector<size_t>& members, const std:
   push(producer, queue, 1);  // a stream needs its group
   finish(2 * Cluster::kRequestTimeout);
   take_leftovers(producer, queue);
-  const size_t before = taken_.size();
+  const size_t before = taken_.size() + unknown_pops_;
   for (const size_t i : members) {
     cluster_.node(i).set_sieve(is_lost);
     pop(i, {queue}, 120'000);
   }
   cluster_.run_for(random_.between(Duration(0), std::chrono::seconds(2)));
   push(producer, queue, members.size());
-  if (!finish(limit) || taken_.size() != before + members.size())
+  if (!finish(limit) || taken_.size() + unknown_pops_ != before + members.size())
     cluster_.verdict().fail(Outcome::kStuck, "a worker sleeps beside a job in " + queue);
   for (const size_t i : members) cluster_.node(i).set_sieve({});
 }
