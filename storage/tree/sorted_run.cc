@@ -31,8 +31,8 @@ void store_slots(std::span<const uint64_t> from, char* to) {
 // The first eight bytes decide nearly always, and without a call.
 bool is_below(std::string_view a, std::string_view b) {
   if (a.size() >= 8 && b.size() >= 8) {
-    const uint64_t first = std::byteswap(load_number<int64_t>(a.data(), 0));
-    const uint64_t second = std::byteswap(load_number<int64_t>(b.data(), 0));
+    const uint64_t first = std::byteswap(load_number<int64_t>(&a.front(), 0));
+    const uint64_t second = std::byteswap(load_number<int64_t>(&b.front(), 0));
     if (first != second) return first < second;
   }
   return a < b;

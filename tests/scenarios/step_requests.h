@@ -50,6 +50,7 @@ inline node::AtomicRequest vain_request(const std::string& key) {
 // On one key, or on several.
 inline node::Request calls_on(Words keys, const std::vector<Words>& commands) {
   std::vector<pb::AtomicStep> steps;
+  steps.reserve(commands.size());
   for (const Words& words : commands) steps.push_back(call_step(words));
   return request_on(std::move(keys), steps);
 }

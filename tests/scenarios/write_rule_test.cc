@@ -12,7 +12,6 @@ namespace torc::sim::write_rule_test {
 namespace {
 
 using node::Rule;
-using node::RuleSet;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
