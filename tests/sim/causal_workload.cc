@@ -110,6 +110,7 @@ void CausalWorkload::hear_write(CausalHistory::Id id, bool is_weak, const node::
   if (reply == nullptr) return;
   if (std::holds_alternative<node::PutReply>(*reply)) {
     ++writes_;
+    if (is_weak && may_lose_weak_) return;
     return is_weak ? history_.acknowledge_weakly(id) : history_.acknowledge(id);
   }
   ++refused_;

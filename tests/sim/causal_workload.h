@@ -21,6 +21,8 @@ class CausalWorkload {
   CausalWorkload(Cluster& cluster, size_t clients, Random random)
       : cluster_(cluster), clients_(clients), random_(random) {}
 
+  // Machines die for good, and a write below a majority can die with them.
+  void expect_destruction() { may_lose_weak_ = true; }
   void start();
   // Begins no more requests.
   void stop() { stopped_ = true; }
@@ -62,6 +64,7 @@ class CausalWorkload {
   uint64_t refused_ = 0;
   size_t running_ = 0;
   bool stopped_ = false;
+  bool may_lose_weak_ = false;
 };
 
 }  // namespace torc::sim

@@ -124,6 +124,7 @@ class Run {
 
   void work() {
     workload_.start();
+    if (options_.autopilot) causal_.expect_destruction();
     causal_.start();
     atomic_.start();
     transactions_.start();
