@@ -55,6 +55,23 @@ TEST_CASE("slow fetch: many readers get about as many values as the link carries
   }
 }
 
+TEST_CASE("slow fetch: a lost pull is repeated although other values keep coming") {
+  FetchStory story;
+  REQUIRE(story.set(1, story.key, std::string(20'000, 'v')) == "OK");
+  bool has_lost = false;
+  for (size_t i = 1; i < story.size(); ++i) {
+    story.node(i).set_sieve([&](const pb::Envelope& message) {
+      return message.parcel_pull().bytes() != 0 && !std::exchange(has_lost, true);
+    });
+  }
+  for (size_t reads = 1; reads <= 20; ++reads) {
+    story.start_clients(1);
+    story.run_for(milliseconds(100));
+    if (reads > 1) CHECK(story.served == reads);
+  }
+  CHECK(has_lost);
+}
+
 TEST_CASE("slow fetch: reads recover when the link gets slow under them, and when it gets fast") {
   FetchStory story;
   story.start_clients(15);

@@ -167,6 +167,7 @@ void Parcels::pull(const Address& from, Peer& peer) {
     const size_t bytes = std::min(left_of(parcel), piece_bytes);
     send_pull(from, next->first, parcel.asked, bytes);
     parcel.asked += bytes;
+    parcel.last_pull = ++peer.pulls;
     under_way += bytes;
   }
 }
@@ -204,6 +205,11 @@ std::optional<Parcels::Arrived> Parcels::on_piece(const pb::Envelope& message) {
     parcel.bytes.reserve(parcel.size);
     parcel.bytes += piece.bytes();
     parcel.asked = std::max(parcel.asked, end);
+    // Pieces come in the order of their pulls, so earlier ones that are still awaited are lost.
+    for (auto& [id, other] : peer.in) {
+      if (end == parcel.asked && other.last_pull < parcel.last_pull)
+        other.asked = other.bytes.size();
+    }
     if (end == parcel.size) {
       send_pull(from, piece.id(), end, 0);
       arrived.emplace().permit = std::move(parcel.permit);

@@ -71,12 +71,14 @@ class Parcels final : public Part {
     size_t asked = 0;  // up to here
     std::string bytes{};
     Permit permit{};
-    Instant heard_at{};  // from the sender
+    Instant heard_at{};      // from the sender
+    uint64_t last_pull = 0;  // its number among those of the peer
   };
   struct Peer {
     std::map<uint64_t, Outgoing> out;  // by id, which is their order
     std::map<uint64_t, Incoming> in;
     size_t out_bytes = 0;
+    uint64_t pulls = 0;
     Instant moved_at{};
     Instant awaited_since{};  // the next piece
     Instant pulled_at{};      // likewise, or since the pulls were repeated
