@@ -48,6 +48,16 @@ TEST_CASE("clocks: two of five that are ahead, and among the first three up, end
   for (int k = 0; k < 20; ++k) story.check_all(std::to_string(k), "v");
 }
 
+TEST_CASE("clocks: two of five that are ahead end no key, although they have most of the votes") {
+  ExpiryStory story(ClusterOptions{.nodes = 5, .racks = {"a", "b", "c", "a", "a"}});
+  story.run_for(seconds(12));
+  REQUIRE(membership::voters(story.newest_view()->topology()).size() == 3);
+  story.set_for(0, "k", kHourMs / 2);
+  for (const size_t i : {1, 2}) story.node(i).wall().jump(kHourMs);
+  story.run_for(seconds(20));
+  story.check_all("k", "v");
+}
+
 TEST_CASE("clocks: five of eleven that are ahead, and the first up, end no key") {
   ClockStory story(11);
   for (int k = 0; k < 20; ++k) story.set_for(0, std::to_string(k), kHourMs / 2);

@@ -62,8 +62,6 @@ class ExpiryClock final : public Part {
   std::optional<uint64_t> begin_ms() const;
   // What has expired for sure, also without the time.
   uint64_t past_ms() const { return now_ms().value_or(floor()); }
-  // Only the time could tell whether this expiry is past, and it is unknown.
-  bool cannot_tell(uint64_t expires_at) const { return expires_at > floor() && !now_ms(); }
   // What is past by the floor in one owner's reply, for those who do not ask for a majority of
   // floors. It can be slightly ahead of now_ms(), and a reader may have been told "expired" by it.
   // 0 if it is further ahead than clocks differ: then this owner alone was wrong.

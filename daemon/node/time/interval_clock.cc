@@ -62,7 +62,8 @@ void IntervalClock::start() {
 }
 
 void IntervalClock::on_view_changed() {
-  if (!rounds_.empty() && rounds_.back().voters == membership::voters(cluster_.view->topology()))
+  if (!rounds_.empty() &&
+      rounds_.back().members == membership::electorate(cluster_.view->topology()))
     return;
   begin_round();
   publish();
@@ -70,6 +71,7 @@ void IntervalClock::on_view_changed() {
 
 void IntervalClock::on_deadline(uint64_t /*cookie*/) {
   widen();
+  if (!time_.is_sure()) fall_back_on_voters();
   if (!time_.is_sure() || runtime_.now.at >= next_round_at_) begin_round();
   publish();
   const Duration tick = time_.is_sure() ? kTick : kSearchTick;
@@ -80,9 +82,9 @@ void IntervalClock::begin_round() {
   const Instant now = runtime_.now.at;
   std::erase_if(rounds_, [now](const Round& round) { return now - round.began > kRoundMax; });
   Round& round = rounds_.emplace_back(static_cast<uint32_t>(runtime_.env.random()), now,
-                                      membership::voters(cluster_.view->topology()));
-  next_round_at_ = now + kPingGap * (std::ssize(round.voters) - 1);
-  for (const NodeId voter : round.voters) {
+                                      membership::electorate(cluster_.view->topology()));
+  next_round_at_ = now + kPingGap * (std::ssize(round.members) - 1);
+  for (const NodeId voter : round.members) {
     if (voter == cluster_.self) {
       const int64_t ahead_ms = runtime_.now.wall_ms - runtime_.monotonic_ms();
       round.clocks[voter] = {ahead_ms, ahead_ms};
@@ -91,6 +93,20 @@ void IntervalClock::begin_round() {
     }
   }
   clamp_to_median(round);  // the only voter needs no ack
+}
+
+// A rack can hold most of the clocks, but not of the votes. Without it a daemon must still start.
+void IntervalClock::fall_back_on_voters() {
+  Round of_voters{0, {}, membership::voters(cluster_.view->topology()), {}};
+  for (const Round& round : rounds_) {
+    if (2 * round.clocks.size() > round.members.size()) return;
+    const Duration age = runtime_.now.at - round.began;
+    if (age < kTick || age > kRoundMax || round.members == of_voters.members) continue;
+    of_voters.clocks = round.clocks;
+  }
+  std::erase_if(of_voters.clocks,
+                [&](const auto& clock) { return !contains(of_voters.members, clock.first); });
+  if (!of_voters.clocks.empty()) clamp_to_median(of_voters);
 }
 
 void IntervalClock::ping(NodeId voter, uint32_t sequence) {
@@ -109,7 +125,7 @@ void IntervalClock::on_gossip(const pb::Envelope& message) {
   const auto round =
       std::ranges::find(rounds_, message.gossip().ack().sequence(), &Round::sequence);
   if (round == rounds_.end() || runtime_.now.at - round->began > kRoundMax) return;
-  if (!contains(round->voters, from) || round->clocks.contains(from)) return;
+  if (!contains(round->members, from) || round->clocks.contains(from)) return;
 
   const auto ahead_of = [&](int64_t ms, int64_t width_ms) {
     return TimeInterval{ms - runtime_.monotonic_ms(), ms + width_ms - ms_of(round->began)};
@@ -135,7 +151,7 @@ void IntervalClock::on_gossip(const pb::Envelope& message) {
 void IntervalClock::clamp_to_median(const Round& round) {
   const auto heard = std::views::values(round.clocks);
   const std::vector clocks(heard.begin(), heard.end());
-  const std::optional<TimeInterval> median = median_of(clocks, round.voters.size());
+  const std::optional<TimeInterval> median = median_of(clocks, round.members.size());
   if (!median) return;
   confirmed_until_ = next_round_at_ + kSilenceMax;
   const TimeInterval before = time_.cluster_ahead.value_or(*median);

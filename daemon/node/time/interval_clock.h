@@ -1,8 +1,9 @@
-// IntervalClock: finds the cluster's time, as an interval around the median of the voters' wall
-// clocks. While most of these clocks are right, the interval is off by no more than they differ,
-// whatever the others say. Driven by its Node, and the only writer of that interval in TimeState.
+// IntervalClock: finds the cluster's time, as an interval around the median of the wall clocks of
+// the voters and standbys. While most of these clocks are right, the interval is off by no more
+// than they differ, whatever the others say. Driven by its Node, and the only writer of that
+// interval in TimeState.
 //
-// A round is one gossip ping to each voter. An ack carries a wall clock that was read between the
+// A round is one gossip ping to each of them. An ack carries a wall clock that was read between the
 // ping and the ack, so the acks of a majority bound the median. The interval is clamped to these
 // bounds: if they are wide, as with one voter down and another one wrong, it stays with the clocks
 // that agree with it. Between rounds it runs with the monotonic clock, and widens.
@@ -64,11 +65,12 @@ class IntervalClock final : public Part {
   struct Round {
     uint32_t sequence = 0;  // random, so that no ack from before a restart fits
     Instant began;
-    std::vector<NodeId> voters;
+    std::vector<NodeId> members;
     std::map<NodeId, TimeInterval> clocks;  // ahead of the monotonic clock
   };
 
   void begin_round();
+  void fall_back_on_voters();
   void ping(NodeId voter, uint32_t sequence);
   void clamp_to_median(const Round& round);
   void widen();
