@@ -78,9 +78,10 @@ def with_torcs_scores(call, wanted):
     return _without_negative_zero(wanted) if has_scores else wanted
 
 
-@known("The errors for an unknown subcommand, and for a command that scripts do not have, have other words.")
+@known("The errors for an unknown subcommand, a command that scripts do not have, and a stream's last id have other words.")
 def has_other_words(wanted, got):
     return ((wanted.is_error(b"ERR unknown subcommand") and got.is_error(wanted.value.partition(b". Try")[0]))
+            or (wanted.is_error(b"ERR Elements are too large") and got.is_error(b"ERR The ID specified in XADD"))
             or (wanted.is_error(b"ERR This Redis command is not allowed from script") and got.is_error(b"ERR Unknown Redis command")))
 
 

@@ -169,7 +169,8 @@ class Seed:
     def keys_written_by(self, call):
         keys = self.redis.ask("COMMAND", "GETKEYSANDFLAGS", *call.words)
         entries = [entry.texts() for entry in keys.value] if keys.has_elements() else []
-        return {key.decode("latin-1") for key, *flags in entries if b"RO" not in flags}
+        # Redis calls the keys of XREADGROUP read-only, although it changes their groups.
+        return {key.decode("latin-1") for key, *flags in entries if b"RO" not in flags or call.name == "XREADGROUP"}
 
     def misplaced(self):
         call = Call(self.random.choice([["EXEC"], ["DISCARD"], ["UNWATCH"], ["WATCH"], ["MULTI", "a"], ["UNWATCH", "a"]]))
