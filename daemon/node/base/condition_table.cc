@@ -15,14 +15,12 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .severity = Severity::kCritical,
      .rises =
          "too many owners of some keys are down, in doubt, damaged, full, slow or without the time",
-     .clears = "each partition has a working majority",
      .impairs = "reads or writes at quorum",
      .advice = "mend the members that it names; their own conditions in `torc status` say how"},
     {.condition = Condition::kMemberDown,
      .id = "member_down",
      .severity = Severity::kWarning,
      .rises = "a member is dead, stopped, or does not answer",
-     .clears = "it answers, or is replaced or removed, or has gone out",
      .impairs = "redundancy; deleted records are kept",
      .advice = "start the daemon; `torc status` names the command that replaces or removes a lost "
                "member of this cluster"},
@@ -30,28 +28,24 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .id = "copies_missing",
      .severity = Severity::kWarning,
      .rises = "a running member is in doubt, cannot read all its data, or is not reached by TCP",
-     .clears = "it serves all its partitions",
      .impairs = "redundancy",
      .advice = "follow the condition of that member in `torc status`"},
     {.condition = Condition::kTooFewMembers,
      .id = "too_few_members",
      .severity = Severity::kWarning,
      .rises = "fewer members hold data than the replication asks for",
-     .clears = "enough have joined, or the replication is lowered",
      .impairs = "redundancy",
      .advice = "add a member: a new daemon with the cluster key and `--join {peer}`"},
     {.condition = Condition::kDependsOnRack,
      .id = "depends_on_rack",
      .severity = Severity::kNotice,
      .rises = "members name racks, and one rack holds half of the votes or of some key's copies",
-     .clears = "any one rack may be lost",
      .impairs = "nothing while that rack runs",
      .advice = "use three racks and three copies; `torc status` names the command"},
     {.condition = Condition::kAutopilotHeld,
      .id = "autopilot_held",
      .severity = Severity::kWarning,
      .rises = "a step of the autopilot is due, and a guard holds it back",
-     .clears = "the step is made, or is no longer needed",
      .impairs = "redundancy",
      .advice = "`torc autopilot` names the guard, and what ends it"},
     {.condition = Condition::kMemberFlapping,
@@ -59,14 +53,12 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .severity = Severity::kWarning,
      .rises = "a member has restarted, or come back from a suspicion, three times without a run of "
               "30 s in between",
-     .clears = "it has run for 30 s",
      .impairs = "redundancy",
      .advice = "on {names}: `journalctl -u torcd -e`; look for stalls, swapping and lost packets"},
     {.condition = Condition::kMemberStalling,
      .id = "member_stalling",
      .severity = Severity::kWarning,
      .rises = "a daemon was held up for 0.1 s five times, with less than 3 s in between",
-     .clears = "it has run for 3 s",
      .impairs = "its own clients; the others ask elsewhere first",
      .advice = "on {member}: look for a limit on its processor time, swapping, or a busy host"},
     {.condition = Condition::kLinkBad,
@@ -74,7 +66,6 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .severity = Severity::kWarning,
      .rises =
          "for 10 s, probes by TCP were lost or took over a second; or gossip arrives only by TCP",
-     .clears = "probes and datagrams arrive in time",
      .impairs = "requests that need the link; a member without TCP counts as down",
      .advice = "open TCP and UDP on the peer port between {member} and {names}, both ways, and "
                "check the MTU and the load; `torc members` shows addresses and round trips"},
@@ -82,7 +73,6 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .id = "address_shared",
      .severity = Severity::kWarning,
      .rises = "two members have advertised one address for 5 s",
-     .clears = "the addresses differ",
      .impairs = "others reach only one of the two",
      .advice = "`torc members` shows the addresses; correct `--advertise-peer` or "
                "`--advertise-client` of the one that does not listen there"},
@@ -91,7 +81,6 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .severity = Severity::kWarning,
      .rises = "free space is below the reserve, fewer than 64 inodes are left, or the directory is "
               "not writable",
-     .clears = "there is room again",
      .impairs =
          "new values on this member, and moves to it; reads go on, and deletions for a while",
      .advice = "on {member}: free space (`df -h`, `df -i`, `torc backup --list`), or make the "
@@ -102,7 +91,6 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .severity = Severity::kWarning,
      .rises = "five writes took over half a second each, less than 10 s apart; it hangs if writes "
               "wait 3 s or reads 15 s, or writes keep taking 1.5 s or all fail",
-     .clears = "the disk keeps up",
      .impairs = "writes on this member; not ready while it hangs",
      .advice = "on {member}: `iostat -x 1` shows how busy the disk is; see whether the whole "
                "machine stalls"},
@@ -111,8 +99,6 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .severity = Severity::kWarning,
      .rises = "the disk reports errors, refuses the file `PLACE`, or has lost the daemon's vote or "
               "plans",
-     .clears = "a request succeeds 10 minutes after the last error; the next epoch (vote); a "
-               "restart (plans)",
      .impairs = "redundancy",
      .advice = "on {member}: `dmesg` shows errors of the disk; replace it if it is broken"},
     {.condition = Condition::kDiskInDoubt,
@@ -120,14 +106,12 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .severity = Severity::kWarning,
      .rises = "5 s after a start, too few members have confirmed the disk, or a copy of the "
               "directory runs",
-     .clears = "a majority confirms it; one of the two processes stops",
      .impairs = "this daemon serves nothing, and is not ready",
      .advice = "wait: one of the two processes of {member} stops by itself; keep both directories"},
     {.condition = Condition::kDataDamaged,
      .id = "data_damaged",
      .severity = Severity::kWarning,
      .rises = "a part of the store cannot be read, or the disk has lost acknowledged writes",
-     .clears = "the member has a new copy",
      .impairs = "redundancy; keys that have no other copy",
      .advice = "keep {member} running: it gets a copy by itself, or `torc status` says within 5 s "
                "what it waits for"},
@@ -135,14 +119,12 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .id = "awaiting_copy",
      .severity = Severity::kWarning,
      .rises = "a member has set its store aside, or catches up after an accepted loss",
-     .clears = "it has its data again",
      .impairs = "redundancy",
      .advice = "keep the other members running; `torc migration --watch` shows the copy"},
     {.condition = Condition::kLossAccepted,
      .id = "loss_accepted",
      .severity = Severity::kNotice,
      .rises = "an operator has given up data, by accepting a loss or removing members by force",
-     .clears = "the daemon restarts (accepted); the next epoch (forced)",
      .impairs = "nothing more",
      .advice = "`torc check` tells whether the cluster is whole again"},
     {.condition = Condition::kChangeStuck,
@@ -150,7 +132,6 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .severity = Severity::kWarning,
      .rises = "an agreement has lacked a majority for 3 s, or a member runs again while its "
               "replacement is down",
-     .clears = "the change is decided or aborted",
      .impairs = "changes of the topology",
      .advice = "start the members that it waits for; `torc abort` ends a move"},
     {.condition = Condition::kTopologyForked,
@@ -158,7 +139,6 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .severity = Severity::kCritical,
      .rises = "two topologies have one epoch: one was decided on an old copy of a directory, or by "
               "members that were removed by force",
-     .clears = "45 s after the other side was last heard",
      .impairs = "changes of the topology; the writes of one side will be lost",
      .advice = "`torc status --verbose` shows each member's epoch and digest: stop the daemons of "
                "one side, and let them join with empty directories"},
@@ -166,7 +146,6 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .id = "wrong_cluster",
      .severity = Severity::kWarning,
      .rises = "daemons of another cluster call this one, or a founder's `--join` names one",
-     .clears = "two minutes after the last call; a restart (`--join`)",
      .impairs = "a daemon that is alone is not ready, and admits no other",
      .advice = "`torc status` at each daemon shows which one is alone: stop it, and start it on "
                "its own directory"},
@@ -174,7 +153,6 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .id = "not_a_member",
      .severity = Severity::kWarning,
      .rises = "a daemon that has left, or was removed or replaced, cannot finish",
-     .clears = "it stops",
      .impairs = "this daemon is not ready, and its status is out of date",
      .advice = "ask `torc status` at a member; start the members that are down, and open their "
                "peer ports to {member}"},
@@ -182,21 +160,18 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .id = "versions_differ",
      .severity = Severity::kNotice,
      .rises = "running members have different versions of torc",
-     .clears = "all run one version",
      .impairs = "nothing",
      .advice = "`torc members` shows the versions; upgrade the older ones, one at a time"},
     {.condition = Condition::kVersionUnfit,
      .id = "version_unfit",
      .severity = Severity::kWarning,
      .rises = "a member cannot use an epoch, or computes another ring for it",
-     .clears = "it is upgraded",
      .impairs = "that member may stay in an old epoch",
      .advice = "`torc members` shows the versions; upgrade all members to one"},
     {.condition = Condition::kClockOff,
      .id = "clock_off",
      .severity = Severity::kWarning,
      .rises = "a clock differs from the cluster's time by more than 10 s",
-     .clears = "it is right again",
      .impairs = "a daemon whose clock is ahead refuses weak writes, and is not ready",
      .advice = "on {names}: `timedatectl` shows whether the clock is synchronized"},
     {.condition = Condition::kTimeUnknown,
@@ -204,7 +179,6 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .severity = Severity::kWarning,
      .rises = "the daemon hears too few clocks that agree, or the expiry clock is ahead because "
               "clocks were set back",
-     .clears = "it hears enough of them, and the clocks have caught up",
      .impairs =
          "lifetimes, transactions and scripts through this daemon; without any time, not ready",
      .advice = "start the other members, open UDP on the peer port of {member}, both ways, and "
@@ -214,14 +188,12 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .severity = Severity::kWarning,
      .rises =
          "requests have timed out in five different seconds, while enough members counted as up",
-     .clears = "10 s pass without a timeout",
      .impairs = "requests through this daemon; not ready while none succeeds",
      .advice = "`torc top` shows which member is slow; if none is, lower the load"},
     {.condition = Condition::kClientsFull,
      .id = "clients_full",
      .severity = Severity::kWarning,
      .rises = "as many clients are connected as the daemon takes",
-     .clears = "one disconnects",
      .impairs = "new clients are refused, `torc` too; not ready",
      .advice = "on {member}: `ss -tn` shows the clients; close idle ones, or let the process open "
                "more files"},
@@ -230,7 +202,6 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .severity = Severity::kWarning,
      .rises =
          "the TLS certificate, or one of its chain, expires soon, has expired or is not valid yet",
-     .clears = "the files are replaced",
      .impairs = "clients refuse the daemon while it is invalid",
      .advice =
          "on {member}: replace the files of `--tls-cert` and `--tls-key`; no restart is needed"},
@@ -238,7 +209,6 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .id = "next_start_fails",
      .severity = Severity::kWarning,
      .rises = "the settings, users, key or certificate files would stop a start",
-     .clears = "they are mended",
      .impairs = "the next start",
      .advice = "on {member}: mend the file before a restart; `torcd --check`, with the daemon's "
                "flags, names every problem"},
@@ -246,7 +216,6 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .id = "other",
      .severity = Severity::kWarning,
      .rises = "a member of another version raises an alarm that has no id here",
-     .clears = "that member ends it",
      .impairs = "see its text",
      .advice = "see the manual of the version that {member} runs; `torc members` names it"},
 }};

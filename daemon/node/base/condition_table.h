@@ -61,7 +61,6 @@ struct ConditionRow {
   std::string_view id;  // programs rely on it
   Severity severity;
   std::string_view rises;
-  std::string_view clears;
   std::string_view impairs;
   // What to do, with commands in backticks. {member} stands for the members that report the
   // condition, {names} for Facts::names (without any, the same as {member}), and {peer} for the

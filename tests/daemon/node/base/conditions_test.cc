@@ -19,12 +19,10 @@ using Texts = std::vector<std::string>;
 
 std::string manual_table() {
   std::ostringstream table;
-  table << "| id | severity | rises when | clears when | impairs | what to do |\n"
-        << "|---|---|---|---|---|---|\n";
+  table << "| id | severity | rises when | impairs |\n|---|---|---|---|\n";
   for (const ConditionRow& row : condition_rows()) {
     table << "| `" << row.id << "` | " << to_string(row.severity) << " | " << row.rises << " | "
-          << row.clears << " | " << row.impairs << " | "
-          << advice_of(row, {.member = "NAME", .names = "NAMES", .peer = "HOST:PORT"}) << " |\n";
+          << row.impairs << " |\n";
   }
   return table.str();
 }
