@@ -12,10 +12,6 @@ constexpr size_t kVarintBytesMax = 10;
 
 }  // namespace
 
-size_t varint_bytes(uint64_t number) {
-  return google::protobuf::io::CodedOutputStream::VarintSize64(number);
-}
-
 void append_long_varint(std::string& out, uint64_t number) {
   std::array<uint8_t, kVarintBytesMax> bytes{};
   const uint8_t* const end =

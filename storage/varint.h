@@ -10,8 +10,6 @@
 
 namespace torc::storage {
 
-size_t varint_bytes(uint64_t number);
-
 // For append_varint() and take_varint().
 void append_long_varint(std::string& out, uint64_t number);
 // The bytes that it has; 0 if `bytes` begins with none.

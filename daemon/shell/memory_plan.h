@@ -1,6 +1,6 @@
 // MemoryPlan: shares out the memory that a daemon may use among everything that holds some: caches,
 // memtables, and what runs for clients and peers. Each share is one of the limits that
-// docs/ARCHITECTURE.md lists. Pure.
+// README.md lists. Pure.
 #pragma once
 
 #include <cstddef>

@@ -20,7 +20,6 @@ TEST_CASE("varint: the bytes are those that stores hold") {
     std::string written;
     append_varint(written, number);
     CHECK(written == bytes);
-    CHECK(varint_bytes(number) == bytes.size());
     written += "rest";
     std::string_view rest = written;
     CHECK(take_varint(rest) == number);

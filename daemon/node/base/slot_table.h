@@ -41,8 +41,6 @@ class SlotTable {
     if (index >= slots_.size() || slots_[index].id != id || !slots_[index].value) return nullptr;
     return &*slots_[index].value;
   }
-  // The value goes on under the returned id. REQUIRES: find(id).
-  Id renew(Id id) { return slots_[slot_of(id)].id = next_id(id); }
   // REQUIRES: find(id).
   T erase(Id id) {
     Slot& slot = slots_[slot_of(id)];

@@ -13,8 +13,8 @@
 #include "daemon/node/base/batch_entries.h"
 #include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/health_state.h"
-#include "daemon/node/base/round_trips.h"
 #include "daemon/node/base/runtime.h"
+#include "daemon/node/coordinator/round_trips.h"
 
 namespace torc::node {
 

@@ -55,7 +55,7 @@ void StandIns::ask(Running& running, size_t more) {
   const std::vector<NodeId>& members = running.order.members;
   for (size_t left = members.size(); more > 0 && left > 0; --left) {
     const NodeId member = members[running.asked++ % members.size()];
-    if (running.keepers.contains(member) || running.full.contains(member)) continue;
+    if (running.holders.contains(member) || running.full.contains(member)) continue;
     pb::Envelope message;
     *message.mutable_handoff() = running.order.write;
     runtime_.send_to(member, cluster_.address_of(member), Channel::kStream, message);
@@ -70,11 +70,11 @@ void StandIns::on_reply(const pb::Envelope& message) {
   if (at == running_.end() || !contains(at->second.order.members, from)) return;
   Running& running = at->second;
   Order& order = running.order;
-  if (reply.status() == pb::OK) running.keepers.insert(from);
+  if (reply.status() == pb::OK) running.holders.insert(from);
   if (reply.status() == pb::DISK_FULL) running.full.insert(from);
-  if (running.keepers.size() >= order.needed) {
+  if (running.holders.size() >= order.needed) {
     for (const NodeId keeper : order.members) {
-      if (!running.keepers.contains(keeper)) continue;
+      if (!running.holders.contains(keeper)) continue;
       order.reply.kept_by += (order.reply.kept_by.empty() ? "" : " ") + cluster_.name_of(keeper);
     }
     end(at->first, std::move(order.reply));
@@ -95,7 +95,7 @@ void StandIns::on_deadline(uint64_t cookie) {
   const Duration delay = kResendAfter * (running.asked < running.order.members.size() ? 1 : 4);
   running.timer = runtime_.deadlines.set(std::min(runtime_.now.at + delay, running.order.deadline),
                                          *this, cookie);
-  ask(running, running.order.needed - running.keepers.size());
+  ask(running, running.order.needed - running.holders.size());
 }
 
 void StandIns::end(uint64_t operation, Reply reply) {

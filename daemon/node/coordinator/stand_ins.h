@@ -46,7 +46,7 @@ class StandIns final : public Part {
   struct Running {
     Order order;
     size_t asked = 0;  // beyond the members it begins again
-    std::set<NodeId> keepers{};
+    std::set<NodeId> holders{};
     std::set<NodeId> full{};
     Deadlines::Handle timer = 0;
   };

@@ -19,9 +19,7 @@ TEST_CASE(
   const auto second = table.insert("b");
   CHECK(table.slot_of(second) == table.slot_of(first));
   CHECK(table.find(first) == nullptr);
-  const auto renewed = table.renew(second);
-  CHECK(table.find(second) == nullptr);
-  CHECK(*table.find(renewed) == "b");
+  CHECK(*table.find(second) == "b");
   CHECK(table.size() == 1);
   CHECK(table.find(0) == nullptr);
   CHECK(table.find(~uint64_t{0}) == nullptr);
