@@ -7,6 +7,7 @@
 #include <iterator>
 #include <utility>
 
+#include "storage/hlc.h"
 #include "storage/record.pb.h"
 
 namespace torc::storage {
@@ -126,6 +127,12 @@ std::vector<CausalValue::Sibling> CausalValue::current(bool has_expired) const {
   if (has_expired) applied.siblings.clear();
   applied.apply_log();
   return std::move(applied.siblings);
+}
+
+bool CausalValue::lifts_lifetime(uint64_t since_hlc, uint64_t expiry_ms) const {
+  return std::ranges::any_of(current(true), [=](const Sibling& logged) {
+    return logged.version.hlc > since_hlc && logged.version.hlc < Hlc::from_ms(expiry_ms);
+  });
 }
 
 void CausalValue::prune() {

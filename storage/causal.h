@@ -80,6 +80,8 @@ struct CausalValue {
   std::vector<Sibling> current(bool has_expired = false) const;
   // Whether it holds a value that only the log has.
   bool has_logged_value() const { return !log.updates.empty() && !current(true).empty(); }
+  // Whether such a value was written during the siblings' lifetime, and so has lifted it.
+  bool lifts_lifetime(uint64_t since_hlc, uint64_t expiry_ms) const;
   // Of `seen`, forgets what cannot come again.
   void prune();
   // Drops what the rest makes needless. REQUIRES: a majority holds the record.

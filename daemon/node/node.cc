@@ -248,9 +248,12 @@ void Node::Impl::add_to_pipeline(RequestId id, Request& request) {
   const bool is_last = !std::exchange(chain_of(request)->has_next, false);
   if (!refuses(id, request)) {
     count(request);
-    const bool is_first = !open->is_cut && open->commands.empty();
+    const bool is_first = !open->is_cut && open->commands.empty() && open->transactions.empty();
     open->is_cut = open->is_cut || !scripts_.prepare(id, request);
-    if (!open->is_cut) {
+    auto* const transaction = std::get_if<TransactionRequest>(&request);
+    if (!open->is_cut && transaction != nullptr) {
+      open->transactions.push_back({id, std::move(*transaction)});
+    } else if (!open->is_cut) {
       open->commands.push_back(*command_from(id, request, {}));
     } else if (is_first) {
       scripts_.wait(id, std::move(request));
@@ -259,9 +262,10 @@ void Node::Impl::add_to_pipeline(RequestId id, Request& request) {
     }
   }
   if (!is_last) return;
-  std::vector<Command> commands = std::move(open->commands);
+  OpenPipeline whole = std::move(*open);
   pipelines_.erase(open);
-  coordinator_.run_pipeline(commands);
+  if (!whole.transactions.empty()) return transactions_.on_pipeline(std::move(whole.transactions));
+  coordinator_.run_pipeline(whole.commands);
 }
 
 bool Node::Impl::run(RequestId id, Request& request, Instant deadline) {

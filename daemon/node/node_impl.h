@@ -213,7 +213,8 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   struct OpenPipeline {
     uint32_t connection = 0;
     std::vector<Command> commands{};
-    bool is_cut = false;  // the rest is returned
+    std::vector<TransactionQueue::Arrival> transactions{};  // in their place
+    bool is_cut = false;                                    // the rest is returned
   };
   std::vector<OpenPipeline> pipelines_;
   bool clock_ready_ = false;

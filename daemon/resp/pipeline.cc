@@ -125,7 +125,9 @@ void Pipeline::enqueue(Entry& added, node::Request&& request, size_t bytes) {
     bytes += static_cast<size_t>(command->steps_size()) * node::AtomicRequest::kStepBytes;
   request_bytes_ += added.request_bytes = bytes;
   added.state = State::kReady;
-  if (node::chain_of(request) != nullptr) {
+  if (std::holds_alternative<node::TransactionRequest>(request)) {
+    added.sort = Sort::kTransaction;
+  } else if (node::chain_of(request) != nullptr) {
     const bool reads = command != nullptr ? node::only_reads(*command)
                                           : std::holds_alternative<node::GetRequest>(request);
     added.sort = reads ? Sort::kRead : Sort::kWrite;

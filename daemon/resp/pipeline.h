@@ -1,6 +1,6 @@
 // Pipeline: the commands of one connection from their arrival to their answer. They happen in their
-// order. One batch runs at a time: a row of requests on single keys, whose order the Node keeps, a
-// row of PUBLISH, or any other request alone.
+// order. One batch runs at a time: a row of requests on single keys or of transactions, whose order
+// the Node keeps, a row of PUBLISH, or any other request alone.
 //
 // A value is first asked for as a small one. If it is large, the Node tells only its size, and it
 // is asked for again with a permit. Permits are taken in the order of the answers and held until
@@ -122,7 +122,7 @@ class Pipeline {
   };
 
   // Which requests can be in one batch.
-  enum class Sort : uint8_t { kRead, kWrite, kPublish, kAlone, kBlocking };
+  enum class Sort : uint8_t { kRead, kWrite, kTransaction, kPublish, kAlone, kBlocking };
 
   // What a command is, and how far it has come.
   struct Progress {

@@ -5,6 +5,7 @@
 #include "storage/causal.h"
 #include "storage/key_codec.h"
 #include "tests/scenarios/causal_story.h"
+#include "tests/scenarios/step_requests.h"
 
 namespace torc::sim {
 namespace {
@@ -73,6 +74,18 @@ TEST_CASE("always writable: DEL and a lifetime end only the values that they hav
     CHECK(story.getv(1, "cart").values.empty());
     CHECK(story.after_healing() == Values{"new"});
   }
+}
+
+TEST_CASE("always writable: a write at level one lifts a lifetime that it comes after") {
+  CartStory story;
+  CHECK(story.write(0, node::Level::kQuorum, "old") == "OK");
+  story.call(1, pexpire_request("cart", 20'000));
+  story.run_for(seconds(1));
+  CHECK(story.write(0, node::Level::kOne, "new") == "OK");
+  story.run_for(seconds(21));
+  CHECK(story.getv(1, "cart").values.size() == 2);
+  CHECK(story.write(0, node::Level::kQuorum, "third") == "OK");
+  CHECK(story.getv(1, "cart").values.size() == 3);
 }
 
 TEST_CASE("always writable: stand-ins hand over every write of a key, once") {

@@ -7,6 +7,7 @@
 #include "storage/placed_keys.h"
 #include "storage/record.pb.h"
 #include "tests/scenarios/step_requests.h"
+#include "tests/scenarios/write_story.h"
 #include "tests/sim/append_history.h"
 #include "tests/sim/calls.h"
 #include "tests/sim/copies.h"
@@ -246,6 +247,43 @@ TEST_CASE("transactions: a large read of an intent does not pass the read before
                [&](const node::Reply* reply) { is_final = node::is_final(*reply); });
   story.run_for(seconds(3));
   CHECK(is_final == false);
+}
+
+TEST_CASE("transactions: those of a pipeline run in order, in the time of one") {
+  WriteStory story;
+  const auto time_of = [&](size_t count) {
+    const Instant began = story.now();
+    const std::vector requests(count, calls_on({"a", "b"}, {{"INCR", "a"}, {"DEL", "b"}}));
+    const auto answers = story.begin_all(WriteStory::kX, requests);
+    const int first = std::stoi(story.await(answers.front()));
+    for (size_t i = 1; i < count; ++i) CHECK(*answers[i] == std::to_string(first + i) + " 0");
+    return story.now() - began;
+  };
+  const Duration of_one = time_of(1);
+  CHECK(time_of(50) < 4 * of_one);
+}
+
+TEST_CASE("transactions: those behind one that needs room for its reply are returned") {
+  WriteStory story;
+  story.prepare("b", std::string(100, 'b'));
+  const node::Request count = calls_on({"a", "b"}, {{"INCR", "a"}});
+  node::Request read = calls_on({"a", "b"}, {{"GET", "b"}});
+  node::command_of(read)->set_returned_bytes_max(50);
+  const auto answers = story.begin_all(WriteStory::kX, {count, read, count});
+  CHECK(story.await(answers[0]) == "1");
+  CHECK(story.await(answers[1]) == "(returned)");
+  CHECK(story.await(answers[2]) == "(returned)");
+  CHECK(story.read(WriteStory::kY, "a") == "1");
+}
+
+TEST_CASE("transactions: the first of a pipeline does not get the error of a later one's key") {
+  WriteStory story;
+  story.hold_key(WriteStory::kX, "silent", true);
+  const auto answers = story.begin_all(
+      WriteStory::kX,
+      {calls_on({"a", "b"}, {{"INCR", "a"}}), calls_on({"a", "silent"}, {{"INCR", "a"}})});
+  CHECK(story.await(answers[0]) == "1");
+  CHECK(story.await(answers[1]) == "(returned)");
 }
 
 TEST_CASE("append history: what no serial order explains is found") {

@@ -34,6 +34,16 @@ TEST_CASE("undeclared keys: a script runs once, whichever of its keys it has dec
   }
 }
 
+TEST_CASE("undeclared keys: a script finds the same time and random numbers when it runs again") {
+  ScriptStory story;
+  const std::string key = story.run(0, {}, {script_step(R"(
+      local time = redis.call('TIME')
+      local key = time[1] .. time[2] .. ':' .. math.random(1000000000)
+      redis.call('INCR', key)
+      return key)")});
+  CHECK(story.read(1, key) == "1");
+}
+
 TEST_CASE("undeclared keys: a script that only reads finds them, too") {
   ScriptStory story;
   REQUIRE(story.set(0, "pointer", "sum") == "OK");

@@ -43,6 +43,16 @@ inline pb::AtomicStep script_step(const std::string& script, const Words& keys =
   return step;
 }
 
+// As a session makes it.
+inline node::BlockingRequest blocking_request(const Words& words, const Words& keys,
+                                              int64_t timeout_ms) {
+  node::BlockingRequest request{.attempt = {}, .keys = keys, .timeout_ms = timeout_ms};
+  for (const std::string& key : keys) request.attempt.keys.push_back({key});
+  *request.attempt.command.add_steps() = call_step(words);
+  if (!request.attempt.command.steps(0).is_read_only()) request.line = "workers";
+  return request;
+}
+
 // Atomic if there is one key, else a transaction.
 inline node::Request request_on(Words keys, const std::vector<pb::AtomicStep>& steps) {
   std::ranges::sort(keys);

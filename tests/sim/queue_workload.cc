@@ -14,18 +14,13 @@ bool is_stream_queue(const std::string& queue) {
   return queue == kQueues.back();
 }
 
-// As a session makes it.
-node::BlockingRequest blocking_request(const Words& queues, int64_t timeout_ms) {
+node::BlockingRequest pop_request(const Words& queues, int64_t timeout_ms) {
   Words words{"BLPOP"};
   words.insert(words.end(), queues.begin(), queues.end());
   words.emplace_back("0");
   if (is_stream_queue(queues.front()))
     words = {"XREADGROUP", "GROUP", "workers", "one", "COUNT", "1", "STREAMS", queues.front(), ">"};
-  node::BlockingRequest request{
-      .attempt = {}, .keys = queues, .line = "workers", .timeout_ms = timeout_ms};
-  for (const std::string& queue : queues) request.attempt.keys.push_back({queue});
-  *request.attempt.command.add_steps() = call_step(words);
-  return request;
+  return blocking_request(words, queues, timeout_ms);
 }
 
 }  // namespace
@@ -76,13 +71,18 @@ void QueueWorkload::pop(size_t i, const Words& queues, int64_t timeout_ms) {
     return later(&QueueWorkload::work, std::chrono::milliseconds(100));
   ++running_;
   cluster_.submit(
-      i, blocking_request(queues, timeout_ms),
+      i, pop_request(queues, timeout_ms),
       [this](const node::Reply* reply) {
         --running_;
         on_popped(reply);
         later(&QueueWorkload::work, std::chrono::milliseconds(50));
       },
       ++connections_);
+  if (is_stopped_ || !random_.chance(200'000)) return;
+  // As when its connection closes: a try that is under way is withdrawn.
+  const node::UnblockRequest unblock{node::UnblockRequest::Verb::kTimeout, connections_};
+  cluster_.queue().after(random_.between(Duration(0), std::chrono::milliseconds(20)),
+                         [=, this] { cluster_.submit(i, unblock, [](const node::Reply*) {}); });
 }
 
 void QueueWorkload::on_popped(const node::Reply* reply) {

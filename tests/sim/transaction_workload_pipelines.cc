@@ -11,6 +11,11 @@ int64_t number_in(const node::Reply& reply) {
   return read.found ? std::stoll(std::string(read.value())) : 0;
 }
 
+void make_room(node::Request& request, size_t bytes) {
+  if (auto* const get = std::get_if<node::GetRequest>(&request)) get->bytes_max = bytes;
+  if (auto* const command = node::command_of(request)) command->set_returned_bytes_max(bytes);
+}
+
 }  // namespace
 
 struct TransactionWorkload::Pipeline {
@@ -62,7 +67,7 @@ void TransactionWorkload::send_open(const std::shared_ptr<Pipeline>& pipeline) {
     const auto on_reply = [this, pipeline, place](const node::Reply* reply) {
       pipeline->has_died |= reply == nullptr;
       if (const auto* const large = std::get_if<node::LargeReply>(reply))
-        std::get<node::GetRequest>(pipeline->requests[place]).bytes_max = 2 * large->bytes;
+        make_room(pipeline->requests[place], 2 * large->bytes);
       if (reply != nullptr && !node::is_final(*reply)) {
         pipeline->open.push_back(place);
       } else if (reply != nullptr) {
@@ -81,6 +86,7 @@ void TransactionWorkload::append_in_pipeline(size_t i) {
   std::vector<size_t> ids;
   std::vector<node::Request> requests;
   const uint32_t appends_ppm = random_.chance(400'000) ? 0 : 600'000;
+  const bool of_transactions = random_.chance(400'000);
   for (uint64_t count = 2 + random_.below(4); count > 0; --count) {
     const std::string key = some_list();
     const auto& step = asked.emplace_back(
@@ -88,7 +94,11 @@ void TransactionWorkload::append_in_pipeline(size_t i) {
     ids.push_back(history_.begin({step}));
     Words keys;
     const pb::AtomicStep command = list_step(step, keys);
-    requests.push_back(request_on({keys.empty() ? some_list() : key}, {command}));
+    if (keys.empty()) keys.push_back(some_list());
+    if (of_transactions) keys.push_back("spare" + std::to_string(random_.below(4)));
+    requests.push_back(request_on(keys, {command}));
+    if (of_transactions && random_.chance(300'000))
+      node::command_of(requests.back())->set_returned_bytes_max(20);
   }
   send_pipeline(i, std::move(requests), [this, asked, ids](const Replies& replies, bool has_order) {
     std::optional<size_t> before;

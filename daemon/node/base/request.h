@@ -2,6 +2,7 @@
 // format. Plain values.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -67,8 +68,9 @@ inline bool takes(ValueKind wanted, bool is_causal) {
   return wanted == ValueKind::kAny || is_causal == (wanted == ValueKind::kCausal);
 }
 
-// Of a request on one key. Those of a connection that are given at once form a pipeline, and happen
-// in their order. Any but the first can be answered by a ReturnedReply; then all behind it are.
+// Of a request on one key, or of a transaction. Those of a connection that are given at once form a
+// pipeline, and happen in their order; either all are transactions, or none. Any but the first can
+// be answered by a ReturnedReply; then all behind it are.
 struct Chain {
   bool has_next = false;    // another one follows at once
   bool is_counted = false;  // it was returned, and the metrics have it already
@@ -123,6 +125,23 @@ struct CausalPutRequest {
   bool is_stale = false;  // most likely it has counted long ago (repair/handoff.h)
 };
 
+// Lets whoever has sent steps take them back, on whichever thread they are to run. It is too late
+// once they have run, unless they must run again.
+class Withdrawal {
+ public:
+  static Withdrawal possible() {
+    Withdrawal withdrawal;
+    withdrawal.is_made_ = std::make_shared<std::atomic<bool>>();
+    return withdrawal;
+  }
+  // REQUIRES: it is a copy of a possible() one.
+  void make() const { *is_made_ = true; }
+  bool is_made() const { return is_made_ != nullptr && *is_made_; }
+
+ private:
+  std::shared_ptr<std::atomic<bool>> is_made_;
+};
+
 // Steps on one key that happen together and exactly once, whatever else happens to it meanwhile.
 // REQUIRES: there are some.
 struct AtomicRequest {
@@ -131,6 +150,7 @@ struct AtomicRequest {
   Level level{};  // a majority at least, but for a single read
   Chain chain{};
   bool is_single_read = false;  // of a client, outside MULTI and scripts
+  Withdrawal withdrawal{};
 
   static constexpr size_t kStepBytes = 256;  // of memory, about, beside its values
 };
@@ -149,6 +169,8 @@ struct TransactionRequest {
   std::vector<Key> keys;  // by name
   pb::AtomicCommand command;
   Level level{};
+  Chain chain{};
+  Withdrawal withdrawal{};
 };
 
 // BLPOP and its kin: one step that is tried until its reply is not null (blocking/README.md).
@@ -375,12 +397,13 @@ auto* command_of(MaybeConstRequest& request) {
                                   : nullptr;
 }
 
-// Null unless it is a request on one key.
+// Null unless it can be part of a pipeline.
 template <typename MaybeConstRequest>
 auto* chain_of(MaybeConstRequest& request) {
   if (auto* const get = std::get_if<GetRequest>(&request)) return &get->chain;
   if (auto* const put = std::get_if<PutRequest>(&request)) return &put->chain;
   if (auto* const atomic = std::get_if<AtomicRequest>(&request)) return &atomic->chain;
+  if (auto* const several = std::get_if<TransactionRequest>(&request)) return &several->chain;
   auto* const causal = std::get_if<CausalPutRequest>(&request);
   return causal != nullptr ? &causal->chain : nullptr;
 }
@@ -496,6 +519,10 @@ struct ErrorReply {
 
 inline ErrorReply long_key_error() {
   return {ErrorReply::kTooBig, "a key has at most " + std::to_string(kKeyBytesMax) + " bytes"};
+}
+
+inline ErrorReply withdrawn_error() {
+  return {ErrorReply::kUnavailable, "nothing has happened: it was withdrawn"};
 }
 
 inline ErrorReply no_time_error() {

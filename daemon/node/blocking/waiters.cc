@@ -33,7 +33,10 @@ bool is_null_reply(std::string_view resp) {
 
 Request try_of(const TransactionRequest& attempt) {
   if (attempt.keys.size() > 1) return attempt;
-  return AtomicRequest{attempt.keys.front().name, attempt.command, attempt.level};
+  return AtomicRequest{.key = attempt.keys.front().name,
+                       .command = attempt.command,
+                       .level = attempt.level,
+                       .withdrawal = attempt.withdrawal};
 }
 
 }  // namespace
@@ -58,6 +61,7 @@ void Waiters::on_request(RequestId id, BlockingRequest request) {
     if (request.timeout_ms != 0)
       request.ends_at = runtime_.now.at + std::chrono::milliseconds(request.timeout_ms);
   }
+  request.attempt.withdrawal = Withdrawal::possible();
   const Tick number = request.arrival;
   assert(!by_connection_.contains(connection_of(id)));
   by_connection_[connection_of(id)] = number;
@@ -99,10 +103,18 @@ void Waiters::suspend(Tick number, Waiter& waiter) {
   for (const Place& place : waiter.places) dispatch(*place.line);
 }
 
+void Waiters::stand_aside(Tick number, Waiter& waiter) {
+  const bool was_blocked = std::exchange(waiter.is_blocked, false);
+  for (const Place& place : waiter.places) place.line->blocked -= was_blocked ? 1 : 0;
+  waiter.retry = runtime_.inner.at(runtime_.now.at + kPollEvery,
+                                   [this, number] { begin_try(number, waiters_.at(number)); });
+}
+
 // ---- Tries
 
 void Waiters::begin_try(Tick number, Waiter& waiter) {
   waiter.is_trying = true;
+  waiter.retry = 0;
   waiter.tried = ++tick_;
   for (Place& place : waiter.places) {
     place.line->asleep.erase(number);
@@ -121,41 +133,43 @@ void Waiters::on_tried(Tick number, Reply& reply) {
   const auto* const done = std::get_if<AtomicReply>(&reply);
   if (done != nullptr && is_null_reply(done->outcome.steps(0).value()))
     return on_fruitless(number, waiter, &done->outcome);
-  if (const auto* const error = std::get_if<ErrorReply>(&reply)) {
-    const bool only_reads = waiter.request.attempt.command.steps(0).is_read_only();
-    if (error->code == ErrorReply::kUnavailable ||
-        (error->code == ErrorReply::kTimeout && only_reads)) {
-      return on_fruitless(number, waiter, nullptr);
-    }
-  }
   // It may have left the element for which it was woken.
   const bool has_failed = done == nullptr || !done->outcome.steps(0).error().empty();
   for (const Place& place : waiter.places) {
     if (place.has_used_try && (has_failed || waiter.places.size() > 1))
       wake(place.watch->second, 1);
   }
+  const auto* const error = std::get_if<ErrorReply>(&reply);
+  const bool only_reads = waiter.request.attempt.command.steps(0).is_read_only();
+  const bool had_no_effect =
+      error != nullptr && (error->code == ErrorReply::kUnavailable ||
+                           (error->code == ErrorReply::kTimeout && only_reads));
+  // A reader of a stream has to learn first where that ends.
+  if (had_no_effect && (waiter.release || waiter.has_read || !only_reads))
+    return on_fruitless(number, waiter, nullptr);
   runtime_.answer(remove(number).id, std::move(reply));
 }
 
 // `empty` is null if the keys could not be read.
 void Waiters::on_fruitless(Tick number, Waiter& waiter, const pb::AtomicOutcome* empty) {
   bool is_outdated = false;
-  for (const Place& place : waiter.places) {
-    Line& line = *place.line;
-    if (empty == nullptr) {
-      place.watch->second.polled.reset();
-    } else {
+  if (empty != nullptr) {
+    waiter.has_read = true;
+    for (const Place& place : waiter.places) {
+      Line& line = *place.line;
       line.found_empty = std::max(line.found_empty, waiter.tried);
+      if (line.woken < waiter.tried) line.tries_left = 0;
+      is_outdated |= line.woken > waiter.tried;
     }
-    if (empty == nullptr || line.woken < waiter.tried) line.tries_left = 0;
-    is_outdated |= empty != nullptr && line.woken > waiter.tried;
+    if (!empty->retry_words().empty())
+      waiter.request.attempt.command.mutable_steps(0)->set_value(empty->retry_words());
   }
-  if (empty != nullptr && !empty->retry_words().empty())
-    waiter.request.attempt.command.mutable_steps(0)->set_value(empty->retry_words());
   if (waiter.release) return release(number, *std::move(waiter.release));
   if (waiter.is_overdue) return release(number, timeout_reply(waiter.request));
   if (waiter.request.reply_bytes != 0) return hand_back(number, 0);
-  is_outdated&& waiter.request.line.empty() ? begin_try(number, waiter) : suspend(number, waiter);
+  if (empty == nullptr) return stand_aside(number, waiter);
+  if (is_outdated && waiter.request.line.empty()) return begin_try(number, waiter);
+  suspend(number, waiter);
 }
 
 // ---- The end of a waiter
@@ -193,7 +207,7 @@ void Waiters::release(Tick number, Reply reply) {
   Waiter& waiter = waiters_.at(number);
   if (waiter.is_trying) {
     waiter.release = std::move(reply);
-    return;
+    return waiter.request.attempt.withdrawal.make();
   }
   runtime_.reply(remove(number).id, std::move(reply));
 }
@@ -212,6 +226,7 @@ Waiters::Waiter Waiters::remove(Tick number) {
   Waiter waiter = std::move(waiters_.extract(number).mapped());
   by_connection_.erase(connection_of(waiter.id));
   runtime_.deadlines.cancel(waiter.timer);
+  runtime_.inner.cancel(waiter.retry);
   bytes_ -= waiter.bytes;
   for (const Place& place : waiter.places) {
     place.line->asleep.erase(number);
@@ -283,8 +298,13 @@ void Waiters::poll(const std::string& key, Watch& watch) {
         polled.is_polling = false;
         if (std::holds_alternative<ErrorReply>(reply)) return;
         const auto* const read = std::get_if<GetReply>(&reply);  // else it is large
-        if (read != nullptr && std::exchange(polled.polled, read->version) == read->version) return;
-        wake(polled, 1);
+        const bool is_same =
+            read != nullptr && std::exchange(polled.polled, read->version) == read->version;
+        // A try can take long for a reason that does not hold for those behind it.
+        const auto waits_for_try = [](const auto& named) {
+          return !named.second.asleep.empty() && named.second.blocked > named.second.asleep.size();
+        };
+        if (!is_same || std::ranges::any_of(polled.lines, waits_for_try)) wake(polled, 1);
       });
 }
 

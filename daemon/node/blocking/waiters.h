@@ -73,15 +73,19 @@ class Waiters final : public Part {
     size_t bytes;
     std::vector<Place> places{};
     Deadlines::Handle timer = 0;
-    Tick tried = 0;  // when its last try began
+    Deadlines::Handle retry = 0;  // while it stands aside
+    Tick tried = 0;               // when its last try began
     bool is_trying = false;
     bool is_blocked = false;
     bool is_overdue = false;
+    bool has_read = false;           // its keys, in some try
     std::optional<Reply> release{};  // its answer, unless the try under way finds something
   };
 
   void enter_lines(Waiter& waiter);
   void suspend(Tick number, Waiter& waiter);
+  // Its keys cannot be had, which need not hold for the others in its lines. It tries on its own.
+  void stand_aside(Tick number, Waiter& waiter);
   void begin_try(Tick number, Waiter& waiter);
   void on_tried(Tick number, Reply& reply);
   void on_fruitless(Tick number, Waiter& waiter, const pb::AtomicOutcome* empty);

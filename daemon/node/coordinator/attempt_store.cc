@@ -70,7 +70,7 @@ void Attempt::run(const Copy& base, RunFacts facts) {
   // Commands that have happened only need their record to stay.
   const auto commands =
       std::span<const Command>(commands_).first(outcomes_ == nullptr ? taken_ : 0);
-  PageSet pages(&context_.page_cache);
+  PageSet pages(context_.page_cache.get());
   facts.pages = &pages;
   Run done = run_commands(key(), commands, base, facts);
   if (done.need == Run::Need::kValue) return fetch_value(base);

@@ -7,6 +7,8 @@
 #include "daemon/input/number.h"
 #include "placement/hash.h"
 
+#include "daemon/node/base/key_log.h"
+
 namespace torc::node {
 namespace {
 
@@ -54,9 +56,12 @@ CausalReply causal_reply(std::string_view key, const storage::RecordView& record
                          uint64_t past_ms) {
   CausalReply reply;
   if (record.causal.empty()) return reply;
-  const bool has_expired = record.tombstone && record.expiry_ms != 0 && record.expiry_ms <= past_ms;
+  const storage::CausalValue causal = *storage::CausalValue::parse(record.causal);
+  const bool has_expired = record.tombstone && record.expiry_ms != 0 &&
+                           record.expiry_ms <= past_ms &&
+                           !causal.lifts_lifetime(KeyLog::of(record).made, record.expiry_ms);
   storage::VersionVector seen;
-  for (auto& sibling : storage::CausalValue::parse(record.causal)->current(has_expired)) {
+  for (auto& sibling : causal.current(has_expired)) {
     storage::cover(seen, sibling.version);
     reply.values.push_back(std::move(sibling.value));
   }

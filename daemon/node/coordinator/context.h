@@ -52,7 +52,8 @@ struct CoordinatorContext {
   std::vector<Command> begun{};
   std::vector<Finished> finished{};
   Decisions decisions{runtime, [this](Command&& command) { begun.push_back(std::move(command)); }};
-  PageCache page_cache{runtime.config.page_cache_bytes};
+  std::shared_ptr<PageCache> page_cache =
+      std::make_shared<PageCache>(runtime.config.page_cache_bytes);
 
   // Sends the command on its way, or answers it.
   void pass_on(Command& command, Outcome&& outcome);

@@ -99,7 +99,8 @@ Outcome Draft::run(const Command& command) {
   }
   if (!command.is_blind()) need_time_for(record_.expiry_ms);
   if (const auto* const causal = command.as<CausalPutRequest>()) return put(*causal);
-  if (const auto* const atomic = command.as<AtomicRequest>()) return apply_steps(atomic->command);
+  if (const auto* const atomic = command.as<AtomicRequest>())
+    return atomic->withdrawal.is_made() ? Outcome{withdrawn_error()} : apply_steps(atomic->command);
   if (is_causal_) {
     if (!command.is_unconditional() || command.is_blind()) return wrong_type(true);
     replace_siblings({});
@@ -242,6 +243,11 @@ void Draft::set(AtomicState state) {
 // The end of a value is written down: else a renewal that one owner holds could bring it back.
 void Draft::expire() {
   if (record_.expiry_ms == 0 || record_.expiry_ms > facts_.past_ms) return;
+  if (is_causal_ &&
+      storage::CausalValue::parse(record_.causal)->lifts_lifetime(log_.made, record_.expiry_ms)) {
+    record_.expiry_ms = 0;
+    return;
+  }
   remove();
   if (is_causal_) {
     storage::CausalValue causal = *storage::CausalValue::parse(record_.causal);

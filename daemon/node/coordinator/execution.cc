@@ -60,11 +60,12 @@ void Execution::go_on() {
 
 void Execution::run() {
   Runtime& runtime = context_.runtime;
-  shared_->pages.prepare(takes_long_ ? nullptr : &context_.page_cache, runtime.env.random());
+  shared_->pages.prepare(runtime.env.random());
   if (!takes_long_) {
     shared_->need = shared_->run(shared_->pages, false);
     return go_on();
   }
+  shared_->pages.share(context_.page_cache);
   job_ = runtime.jobs.run(
       work_.has_script, [shared = shared_] { shared->need = shared->run(shared->pages, true); },
       [this, alive = shared_from_this()](bool has_run) {
@@ -135,8 +136,8 @@ void Execution::fill() {
     const uint32_t place = next_++;
     if (stage_ == Stage::kStoring) {
       store(place);
-    } else if (const PageBytes* const cached = context_.page_cache.find(pages_[place].id)) {
-      keep(place, *cached);
+    } else if (PageBytes cached = context_.page_cache->find(pages_[place].id)) {
+      keep(place, std::move(cached));
     } else {
       read(place, {Level::kOne});
     }
@@ -173,7 +174,7 @@ void Execution::store(uint32_t place) {
   const PageSet::Page& page = pages_[place];
   storage::RecordView record{.version = work_.ballot_of(page.key), .tombstone = !page.bytes};
   if (page.bytes != nullptr) record.value = *page.bytes;
-  if (page.bytes != nullptr && caches()) context_.page_cache.add(page.id, page.bytes);
+  if (page.bytes != nullptr && caches()) context_.page_cache->add(page.id, page.bytes);
   moved_bytes_ += record.value.size();
   begin(place,
         {.request = StoreRequest{key_of(page), {.verb = Verb::kWeak}, storage::encode(record)}},
@@ -214,7 +215,7 @@ void Execution::on_read(uint32_t place, GetReply& reply) {
     return read(place, {});
   }
   auto bytes = std::make_shared<const std::string>(reply.value());
-  if (caches()) context_.page_cache.add(id, bytes);
+  if (caches()) context_.page_cache->add(id, bytes);
   keep(place, std::move(bytes));
   if (stage_ == Stage::kFetching && shared_->pages.bytes() > kFetchedBytesMax) {
     end(End::kFailed,

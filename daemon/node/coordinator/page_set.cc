@@ -19,7 +19,8 @@ size_t cached_bytes_of(const PageBytes& page) {
 
 }  // namespace
 
-const PageBytes* PageCache::find(const storage::PageId& id) {
+PageBytes PageCache::find(const storage::PageId& id) {
+  const std::scoped_lock lock(mutex_);
   const uint64_t place = cache_place_of(id);
   auto at = recent_.find(place);
   if (at == recent_.end()) {
@@ -28,12 +29,13 @@ const PageBytes* PageCache::find(const storage::PageId& id) {
     recent_bytes_ += cached_bytes_of(earlier.mapped().bytes);
     at = recent_.insert(std::move(earlier)).position;
   }
-  return at->second.id == id ? &at->second.bytes : nullptr;
+  return at->second.id == id ? at->second.bytes : nullptr;
 }
 
 void PageCache::add(const storage::PageId& id, PageBytes bytes) {
   constexpr size_t kPagesMin = 16;
   if (bytes->size() > bytes_max_ / kPagesMin) return;
+  const std::scoped_lock lock(mutex_);
   if (recent_bytes_ > bytes_max_ / 2) {
     earlier_ = std::exchange(recent_, {});
     recent_bytes_ = 0;
@@ -47,8 +49,9 @@ void PageCache::add(const storage::PageId& id, PageBytes bytes) {
 std::optional<std::string_view> PageSet::find(std::string_view key, const storage::PageId& id) {
   auto at = pages_.find(id);
   if (at == pages_.end()) {
-    if (const PageBytes* const cached = cache_ != nullptr ? cache_->find(id) : nullptr)
-      return **cached;
+    PageBytes cached = cache_ != nullptr ? cache_->find(id) : nullptr;
+    if (cached != nullptr && shared_cache_ == nullptr) return *cached;
+    if (cached != nullptr) add(id, std::move(cached));
     at = pages_.try_emplace(id).first;
   }
   Known& page = at->second;
@@ -97,8 +100,7 @@ Result<std::optional<std::string>> PageSet::checkpoint(std::string_view key,
   return std::move(done->root);
 }
 
-void PageSet::prepare(PageCache* cache, uint64_t generation) {
-  cache_ = cache;
+void PageSet::prepare(uint64_t generation) {
   generation_ = generation >> 1 | 1;
   lacks_generation_ = false;
   made_.clear();

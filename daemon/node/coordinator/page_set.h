@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -19,12 +20,13 @@ namespace torc::node {
 
 using PageBytes = std::shared_ptr<const std::string>;
 
+// Any thread may find pages. Only that of the Node adds any, and so drops others.
 class PageCache {
  public:
   explicit PageCache(size_t bytes_max) : bytes_max_(bytes_max) {}
 
-  // Null if it is not here. Valid until the next add().
-  const PageBytes* find(const storage::PageId& id);
+  // Null if it is not here.
+  PageBytes find(const storage::PageId& id);
   void add(const storage::PageId& id, PageBytes bytes);
 
  private:
@@ -36,6 +38,7 @@ class PageCache {
   using Table = std::unordered_map<uint64_t, Entry>;
 
   const size_t bytes_max_;
+  std::mutex mutex_;
   // When the first holds half the bytes, it becomes the second.
   Table recent_;
   Table earlier_;
@@ -88,8 +91,10 @@ class PageSet final : public storage::PageSource {
 
   // ---- Between two runs
 
-  // `cache` is null for another thread. `generation` is a random number.
-  void prepare(PageCache* cache, uint64_t generation);
+  // `generation` is a random number.
+  void prepare(uint64_t generation);
+  // The next runs are on another thread, so the set holds what it finds in its cache.
+  void share(std::shared_ptr<PageCache> cache) { shared_cache_ = std::move(cache); }
   std::vector<Page> take_wanted();
   void add(const storage::PageId& id, PageBytes bytes);
   std::vector<Page> take_changes();
@@ -103,9 +108,10 @@ class PageSet final : public storage::PageSource {
   };
 
   PageCache* cache_;
+  std::shared_ptr<PageCache> shared_cache_;
   std::map<storage::PageId, Known> pages_;
   uint32_t run_ = 1;
-  size_t used_ = 0;  // in this run, but for those in the cache
+  size_t used_ = 0;  // in this run, but for those that only the cache holds
   size_t bytes_ = 0;
   std::vector<Page> wanted_;
   std::map<std::string, std::string, std::less<>> roots_;  // after their checkpoints, by key

@@ -28,6 +28,10 @@ Duration lease_for(size_t keys) {
 
 }  // namespace
 
+bool Transaction::Client::runs_script() const {
+  return has_script(request->command);
+}
+
 Transaction::Transaction(CoordinatorContext& context, std::vector<Client> clients,
                          std::function<void(const End&)> on_end)
     : context_(context),
@@ -266,7 +270,8 @@ void Transaction::lock_others() {
                     "the transaction would use more than 100,000 keys, or 8 MiB of them"});
   }
   if (runtime_.now.at >= locking_until_)
-    fail(ErrorReply{ErrorReply::kUnavailable, "nothing has happened: it finds ever more keys"});
+    fail(ErrorReply{ErrorReply::kUnavailable,
+                    "nothing has happened: it finds ever more keys; name them in KEYS"});
   begin(Step::kLock);
 }
 
@@ -290,11 +295,14 @@ void Transaction::count(Part& part, size_t bytes) {
   if (bytes_ > kAlwaysBytes && context_.transaction_bytes > 2 * kBytesMax) fail();
 }
 
-void Transaction::forget(size_t place) {
-  Part& part = parts_[place];
+void Transaction::release(Part& part) {
   if (std::exchange(part.is_locked, false))
     context_.tell(part.key, {.time = part.ballot.hlc, .verb = Verb::kRelease});
-  count(part, 0);
+}
+
+void Transaction::forget(size_t place) {
+  release(parts_[place]);
+  count(parts_[place], 0);
   run_->keys[place] = {};
 }
 
@@ -321,7 +329,7 @@ void Transaction::run() {
     run_->decision =
         storage::decision_key(context_.cluster.view->partition_of(first.key), first.ballot);
   }
-  PageSet pages(&context_.page_cache);
+  PageSet pages(context_.page_cache.get());
   const Run::Need need = run_->run(pages, false);
   if (!needs_execution(need, pages)) return on_run(need);
 
@@ -332,8 +340,7 @@ void Transaction::run() {
   const auto ballot_of = [this](std::string_view key) {
     return std::ranges::lower_bound(parts_, key, {}, &Part::key)->ballot;
   };
-  const bool runs_script = std::ranges::any_of(
-      clients_, [](const Client& client) { return has_script(client.request->command); });
+  const bool runs_script = std::ranges::any_of(clients_, &Client::runs_script);
   execution_ = std::make_shared<Execution>(
       context_,
       Execution::Work{[run = run_](PageSet& set, bool is_slow) { return run->run(set, is_slow); },
@@ -432,11 +439,7 @@ void Transaction::on_committed(Outcome& outcome) {
 
 void Transaction::resolve(uint32_t place) {
   Part& part = parts_[place];
-  if (!part.is_intended || is_in_doubt_) {
-    if (std::exchange(part.is_locked, false))
-      context_.tell(part.key, {.time = part.ballot.hlc, .verb = Verb::kRelease});
-    return;
-  }
+  if (!part.is_intended || is_in_doubt_) return release(part);
   const std::string intent = std::move(run_->keys[place].record);
   std::string unused;
   storage::RecordView record =

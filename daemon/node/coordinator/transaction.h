@@ -20,6 +20,8 @@ class Transaction final : public Requester {
     RequestId id;
     RequestPointer request;
     Instant deadline;
+
+    bool runs_script() const;
   };
   // So many of the first clients are answered. For the others nothing has happened.
   struct End {
@@ -78,6 +80,7 @@ class Transaction final : public Requester {
   void lock_others();
   void extend(Duration more);
   void count(Part& part, size_t bytes);
+  void release(Part& part);
   void forget(size_t place);
   void renew_later();
   void run();

@@ -30,11 +30,12 @@ class Drafts {
 
   Run::Need need() const { return run_.need; }
   bool has_done_enough() const {
-    return work_ > (facts_.may_take_long ? kWorkMax : kQuickWorkMax) ||
+    return is_obstructed_ || work_ > (facts_.may_take_long ? kWorkMax : kQuickWorkMax) ||
            (work_ > 0 && facts_.pages->has_used_enough());
   }
 
   Reply run(const TransactionRequest& request, Names& others) {
+    if (request.withdrawal.is_made()) return withdrawn_error();
     places_.clear();
     for (const TransactionRequest::Key& key : request.keys) {
       const size_t place =
@@ -69,7 +70,8 @@ class Drafts {
     note_needs(keyspace, facts_, run_);
     lacks_keys_ |= !keyspace.lacking.empty();
     for (const auto& [name, key] : keyspace.lacking) others.insert(name);
-    if (outcome.refused_bytes() > 0) return LargeReply{outcome.refused_bytes()};
+    is_obstructed_ = outcome.refused_bytes() > 0;
+    if (is_obstructed_) return LargeReply{outcome.refused_bytes()};
     return AtomicReply{std::move(outcome)};
   }
 
@@ -110,6 +112,7 @@ class Drafts {
   std::vector<Key> keys_;
   uint64_t work_ = 0;
   bool lacks_keys_ = false;
+  bool is_obstructed_ = false;  // the last request is to come again, before those of its pipeline
   // Of one request, which sees no other keys.
   std::vector<size_t> places_;
   std::vector<Key> own_;
@@ -145,7 +148,14 @@ void TransactionRun::take_time(std::optional<uint64_t> now_ms, std::optional<uin
 
 Run::Need TransactionRun::run(PageSet& pages, bool may_take_long) {
   constexpr size_t kQuickKeysMax = 2048;
-  if (!may_take_long && keys.size() > kQuickKeysMax) return need = Run::Need::kThread;
+  size_t script_bytes = 0;
+  for (const RequestPointer& request : requests) {
+    for (const pb::AtomicStep& step : request->command.steps())
+      script_bytes += step.script().size();
+  }
+  const bool is_quick =
+      keys.size() <= kQuickKeysMax && kWorkPerScriptByte * script_bytes <= kQuickWorkMax;
+  if (!may_take_long && !is_quick) return need = Run::Need::kThread;
   facts_.pages = &pages;
   facts_.may_take_long = may_take_long;
   facts_.limits = limits;

@@ -35,7 +35,7 @@ TEST_CASE("page cache: a page replaces its former self, and is known by its chec
   CHECK(cache.find({1, 2, 4}) == nullptr);
   cache.add({1, 2, 4}, page_of("second"));
   CHECK(cache.find({1, 2, 3}) == nullptr);
-  CHECK(**cache.find({1, 2, 4}) == "second");
+  CHECK(*cache.find({1, 2, 4}) == "second");
 }
 
 TEST_CASE("page cache: it keeps what is used, within its bytes") {
@@ -62,9 +62,19 @@ TEST_CASE("page set: it notes once each page that it lacks") {
   CHECK(pages.lacks());
   CHECK(pages.take_wanted().size() == 2);
   pages.add({1, 2, 0}, page_of("fetched"));
-  pages.prepare(nullptr, 7);
+  pages.prepare(7);
   CHECK(pages.find("k", {1, 2, 0}).value() == "fetched");
-  CHECK_FALSE(pages.find("k", {1, 1, 0}));
+}
+
+TEST_CASE("page set: on another thread it holds what the cache drops meanwhile") {
+  const auto cache = std::make_shared<PageCache>(1 << 20);
+  cache->add({1, 1, 0}, page_of("cached"));
+  PageSet pages(cache.get());
+  pages.share(cache);
+  CHECK(pages.find("k", {1, 1, 0}).value() == "cached");
+  cache->add({1, 1, 9}, page_of("replaced"));
+  CHECK(pages.find("k", {1, 1, 0}).value() == "cached");
+  CHECK_FALSE(pages.lacks());
 }
 
 TEST_CASE("page set: only the last run makes a generation, and only the first a checkpoint") {
@@ -73,9 +83,9 @@ TEST_CASE("page set: only the last run makes a generation, and only the first a 
   push_many(root, first);
   CHECK_FALSE(first.checkpoint("k", root).value());
   CHECK(first.lacks());
-  first.prepare(nullptr, 100);
+  first.prepare(100);
   CHECK(first.checkpoint("k", root).value());
-  first.prepare(nullptr, 200);
+  first.prepare(200);
   root = first.checkpoint("k", root).value().value();
   PageSet second;
   for (const PageSet::Page& page : first.take_changes()) {
@@ -86,7 +96,7 @@ TEST_CASE("page set: only the last run makes a generation, and only the first a 
   push_many(root, second);
   const std::string next = second.checkpoint("k", root).value().value();
   CHECK_FALSE(second.take_changes().empty());
-  second.prepare(nullptr, 300);
+  second.prepare(300);
   CHECK(second.checkpoint("k", root).value().value() == next);
   CHECK_FALSE(second.has_changes());
 }

@@ -69,6 +69,18 @@ struct Attempted {
   Run done;
 };
 
+TEST_CASE("run: a commit behind a fence in the same attempt is aborted") {
+  Command commit = set("keys");
+  commit.commits = kBefore.hlc;
+  Attempted alone;
+  alone.run({commit});
+  CHECK_FALSE(alone.reply<PutReply>(0).existed);
+  Attempted fenced;
+  fenced.run({settling("k", Command::Settling::kFence), commit});
+  CHECK_FALSE(fenced.reply<GetReply>(0).found);
+  CHECK(fenced.reply<PutReply>(1).existed);
+}
+
 TEST_CASE("run: commands run in order and make one record; reads count as the first") {
   Attempted key({.version = kBefore, .value = "1"});
   key.run({call({"INCR", "k"}), set("7"), get(), call({"INCR", "k"})});
