@@ -263,6 +263,18 @@ TEST_CASE("transactions: those of a pipeline run in order, in the time of one") 
   CHECK(time_of(50) < 4 * of_one);
 }
 
+TEST_CASE("transactions: one that comes while another waits for their key joins it") {
+  WriteStory story;
+  story.hold_key(WriteStory::kX, "a", true);
+  const auto first = story.begin(WriteStory::kX, calls_on({"a", "b"}, {{"INCR", "a"}}));
+  story.run_for(milliseconds(10));
+  const auto second =
+      story.begin(WriteStory::kX, calls_on({"a", "c"}, {{"INCR", "a"}, {"INCR", "c"}}));
+  story.run_for(milliseconds(10));
+  CHECK(story.finish(WriteStory::kX, first) == "1");
+  CHECK(*second == "2 1");
+}
+
 TEST_CASE("transactions: those behind one that needs room for its reply are returned") {
   WriteStory story;
   story.prepare("b", std::string(100, 'b'));

@@ -233,12 +233,14 @@ void Transaction::end_locking() {
   }
   if (std::exchange(waits_, false)) return begin(Step::kLock, last_, parts_.size());
   if (on_locked_) std::exchange(on_locked_, {})();
-  run();
+  std::exchange(lacks_keys_, false) ? lock_others() : run();
 }
 
 // Its moment is after the run, so after its request has come.
 void Transaction::join(Client client) {
   end_.is_shared |= client.request->keys.size() != parts_.size();
+  for (const TransactionRequest::Key& key : client.request->keys)
+    lacks_keys_ |= !std::ranges::binary_search(parts_, std::string_view(key.name), {}, &Part::key);
   run_->requests.push_back(client.request);
   clients_.push_back(std::move(client));
 }
@@ -248,6 +250,10 @@ void Transaction::lock_others() {
   std::map<std::string_view, std::pair<Part, KeyRun>> all;
   for (size_t i = 0; i < parts_.size(); ++i)
     all.emplace(parts_[i].key, std::pair(parts_[i], std::move(run_->keys[i])));
+  for (const RequestPointer& request : run_->requests) {
+    for (const TransactionRequest::Key& key : request->keys)
+      all.try_emplace(key.name, Part{key.name, key.needs_value}, KeyRun());
+  }
   for (const auto& names : run_->others) {
     for (const std::string& name : names) all.try_emplace(name, Part{name, true}, KeyRun());
   }

@@ -45,7 +45,7 @@ class Transaction final : public Requester {
   void look();
   // `on_locked` is called before the run, and may have more clients join.
   void lock(std::function<void()> on_locked);
-  // REQUIRES: it has their keys, and their level.
+  // REQUIRES: it has their level.
   void join(Client client);
 
   void on_outcome(uint32_t place, Outcome& outcome) override;
@@ -76,7 +76,7 @@ class Transaction final : public Requester {
 
   void end_look();
   void end_locking();
-  // Those that a run has found it needs.
+  // Those of clients that have joined, and those that a run has found it needs.
   void lock_others();
   void extend(Duration more);
   void count(Part& part, size_t bytes);
@@ -127,6 +127,7 @@ class Transaction final : public Requester {
   size_t bytes_ = 0;          // of the records that it has read
   size_t needed_bytes_ = 0;   // of these
   std::shared_ptr<Execution> execution_;
+  bool lacks_keys_ = false;  // of clients that have joined
   bool has_intents_ = false;
   bool has_failed_ = false;
   bool is_in_doubt_ = false;  // whether it has committed

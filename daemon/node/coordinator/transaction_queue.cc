@@ -160,7 +160,7 @@ void TransactionQueue::gather(Batch& batch, size_t keys_max) const {
     if (entry.sharing == Sharing::kNone || entry.lines.empty() || entry.is_running) continue;
     const size_t new_keys = entry.lines.size() - entry.behind;
     const bool is_stranger = batch.with_strangers || entry.behind == 0;
-    if (batch.keys + new_keys > std::min(keys_max, is_stranger ? kSharedKeysMax : keys_max) ||
+    if (batch.keys + new_keys > (is_stranger ? keys_max : kRelatedKeysMax) ||
         batch.clients + entry.clients.size() > kSharedMax) {
       continue;
     }
@@ -190,7 +190,7 @@ void TransactionQueue::start(uint64_t first) {
   const auto batch = std::make_shared<Batch>(
       Numbers{first}, entry.locks ? entry.lines.size() : keys_named_by(entry.clients),
       entry.clients.size(), entry.has_script);
-  if (entry.locks) gather(*batch, kRelatedKeysMax);
+  if (entry.locks) gather(*batch, kSharedKeysMax);
   Clients clients;
   clients.reserve(batch->clients);
   for (const uint64_t number : batch->numbers)

@@ -76,7 +76,8 @@ class TransactionQueue final : public Part {
   void enter_lines(uint64_t number, Entry& entry);
   void wait(uint64_t number, Entry& entry);
   void start_soon(Duration delay = {});
-  // Adds later ones that wait for nothing but these, up to so many keys in all.
+  // Adds later ones that wait for nothing but these. Those that share no key with them bring the
+  // batch to `keys_max` at most.
   void gather(Batch& batch, size_t keys_max) const;
   void start(uint64_t first);
   const Clients& take(uint64_t number);
