@@ -75,6 +75,15 @@ TEST_CASE("large collections: a quick read that waits for another sees what came
   for (const auto& answer : later) CHECK(story.await(answer) == "1");
 }
 
+TEST_CASE(
+    "large collections: what one attempt leaves of a pipeline is returned, not kept waiting") {
+  WriteStory story;
+  const node::Request push = calls_on({"list"}, {{"RPUSH", "list", "a"}});
+  const auto answers = story.begin_all(WriteStory::kX, std::vector(1025, push));
+  CHECK(story.await(answers.front()) == "1");
+  CHECK(story.await(answers.back()) == "(returned)");
+}
+
 TEST_CASE("large collections: one that is gone gives all its pages back") {
   for (const Words& words : {Words{"DEL", "list"}, Words{"SET", "list", "v"},
                              Words{"PEXPIRE", "list", "100"}, Words{"LPOP", "list", "60"}}) {

@@ -304,8 +304,8 @@ void Attempt::on_peer_lost(const Address& peer) {
 
 void Attempt::deliver(std::vector<Outcome>& outcomes) {
   size_t count = outcomes.size();
-  const bool is_stopped = outcomes.back().is_obstructed();
-  const uint32_t pipeline = is_stopped ? commands_[count - 1].pipeline : 0;
+  // The rest of a pipeline that the run has cut comes again, and so has a deadline of its own.
+  const uint32_t pipeline = commands_[count - 1].pipeline;
   for (size_t i = 0; i < count; ++i) deliver(commands_[i], std::move(outcomes[i]));
   for (; pipeline != 0 && count < commands_.size() && commands_[count].pipeline == pipeline;
        ++count)
