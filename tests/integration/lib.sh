@@ -35,7 +35,7 @@ cluster() { "$root/scripts/cluster" "$1" --dir "$dir" --base-port "$base_port" "
 # cli I ARGUMENTS...: redis-cli at daemon I. Never waits for ever.
 cli() { timeout 30 redis-cli -p "$((base_port + $1 - 1))" "${@:2}"; }
 torc() { "$build_dir/torc" -c "127.0.0.1:$base_port,127.0.0.1:$((base_port + 1)),127.0.0.1:$((base_port + 2))" "$@"; }
-resp() { "$root/scripts/resp" "$@"; }
+resp() { "$root/scripts/lib/resp" "$@"; }
 # launch_as I NAME FLAGS...: runs daemon I on its data directory, and does not wait until it serves.
 launch_as() {
   local port=$((base_port + $1 - 1))

@@ -16,7 +16,7 @@ endforeach()
 set(package ${CMAKE_INSTALL_LIBDIR}/cmake/torc)
 install(EXPORT torcTargets NAMESPACE torc:: DESTINATION ${package})
 write_basic_package_version_file(torcConfigVersion.cmake COMPATIBILITY SameMinorVersion)
-install(FILES scripts/torcConfig.cmake ${PROJECT_BINARY_DIR}/torcConfigVersion.cmake DESTINATION ${package})
+install(FILES scripts/cmake/torcConfig.cmake ${PROJECT_BINARY_DIR}/torcConfigVersion.cmake DESTINATION ${package})
 
 if(NOT TORC_PROGRAMS)
   return()
@@ -29,7 +29,7 @@ function(install_manual name section program words see)
     set(page \"${CMAKE_INSTALL_MANDIR}/man${section}/${name}.${section}\")
     get_filename_component(page \"\${page}\" ABSOLUTE BASE_DIR \"\${CMAKE_INSTALL_PREFIX}\")
     message(STATUS \"Installing: \$ENV{DESTDIR}\${page}\")
-    execute_process(COMMAND \"${PROJECT_SOURCE_DIR}/scripts/manual\" ${name} ${section} \"${program}\" \"${words}\" \"${see}\"
+    execute_process(COMMAND \"${PROJECT_SOURCE_DIR}/scripts/cmake/manual\" ${name} ${section} \"${program}\" \"${words}\" \"${see}\"
                             \"$<TARGET_FILE:torc>\"
                     OUTPUT_VARIABLE text COMMAND_ERROR_IS_FATAL ANY)
     file(WRITE \"\$ENV{DESTDIR}\${page}\" \"\${text}\")
@@ -49,6 +49,6 @@ install(FILES ${documents} TYPE DOC)
 # Not with the documents, which small systems leave out.
 install(FILES docs/alerts.yml docs/grafana.json docs/kubernetes.yaml DESTINATION ${CMAKE_INSTALL_DATADIR}/torc)
 
-install(PROGRAMS scripts/torc-setup TYPE BIN COMPONENT setup EXCLUDE_FROM_ALL)
-install_manual(torc-setup 8 ${PROJECT_SOURCE_DIR}/scripts/torc-setup "keys, users and settings for a machine of a torc cluster"
+install(PROGRAMS scripts/packaging/torc-setup TYPE BIN COMPONENT setup EXCLUDE_FROM_ALL)
+install_manual(torc-setup 8 ${PROJECT_SOURCE_DIR}/scripts/packaging/torc-setup "keys, users and settings for a machine of a torc cluster"
                "torcd(8), torc-certs(8)" COMPONENT setup EXCLUDE_FROM_ALL)

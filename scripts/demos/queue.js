@@ -1,4 +1,4 @@
-// The producer and the workers of scripts/demo-queue: demo-queue.js CLUSTER_SCRIPT DIR BASE_PORT COUNT.
+// The producer and the workers of scripts/demos/queue: queue.js CLUSTER_SCRIPT DIR BASE_PORT COUNT.
 const { execFile } = require('node:child_process');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { promisify } = require('node:util');

@@ -3,8 +3,9 @@
 #   TORC_PRESET  the CMake preset whose programs are used (release)
 #   TORC_BUILT   1: a caller has already installed the packages and built
 
-root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 preset=${TORC_PRESET:-release}
+script_name=${0##*/}  # for messages; a part of another script sets the words that a person types
 
 case $preset in
   release) build_dir=$root/build ;;
@@ -13,11 +14,11 @@ case $preset in
 esac
 
 # Said here, since every script that runs our programs comes by.
-if [[ $preset == tsan ]]; then export TSAN_OPTIONS=${TSAN_OPTIONS:-suppressions=$root/scripts/tsan.supp}; fi
+if [[ $preset == tsan ]]; then export TSAN_OPTIONS=${TSAN_OPTIONS:-suppressions=$root/scripts/lib/tsan.supp}; fi
 
 say() { echo "$*" >&2; }
-die() { say "${0##*/}: $*"; exit 1; }
-usage_error() { say "${0##*/}: $* (${0##*/} --help)"; exit 2; }
+die() { say "$script_name: $*"; exit 1; }
+usage_error() { say "$script_name: $* ($script_name --help)"; exit 2; }
 
 # Prints the comment at the top of the running script.
 show_help() { sed -n '2,/^[^#]/{s/^# \{0,1\}//p}' "$0"; }
