@@ -188,7 +188,8 @@ class Connection {
   Clock::time_point sent_;
 };
 
-// Milliseconds of each batch.
+// Milliseconds of each batch. All connections send until the end: without further writes, WAITAOF
+// waits up to a second for a replica's next report.
 std::vector<double> run(const Load& load, Requests& requests,
                         std::vector<Connection>& connections) {
   std::vector<pollfd> polled;
@@ -197,19 +198,13 @@ std::vector<double> run(const Load& load, Requests& requests,
     connection.send_batch(requests);
   }
   std::vector<double> ms;
-  size_t batches = load.requests / load.pipeline - connections.size();
-  for (size_t waiting = connections.size(); waiting > 0;) {
+  while (ms.size() < load.requests / load.pipeline) {
     if (::poll(polled.data(), polled.size(), 10'000) <= 0) fail("no answer within 10 s");
     for (size_t i = 0; i < connections.size(); ++i) {
       if (polled[i].revents == 0 || !connections[i].take_replies()) continue;
       ms.push_back(
           std::chrono::duration<double, std::milli>(Clock::now() - connections[i].sent()).count());
-      if (batches > 0) {
-        connections[i].send_batch(requests);
-        --batches;
-      } else {
-        --waiting;
-      }
+      connections[i].send_batch(requests);
     }
   }
   return ms;

@@ -1,9 +1,13 @@
-# The row of scripts/bench-queues for Sidekiq: sidekiq_load.rb JOBS, with PORTS in the environment. Its workers load it too.
+# sidekiq_load.rb PORTS QUEUE JOBS SECONDS: a producer and a worker of Sidekiq at each port run empty jobs. Prints how many the
+# workers have taken, and in how many seconds. It gives up after SECONDS. The workers load this file too.
 require "sidekiq"
 require "sidekiq/api"
+require "timeout"
 
-PORTS = ENV.fetch("PORTS").split(",")
-Sidekiq.redis = { url: "redis://127.0.0.1:#{ENV.fetch("PORT", PORTS.first)}" }
+def url_of(port) = "redis://127.0.0.1:#{port}"
+def now = Process.clock_gettime(Process::CLOCK_MONOTONIC)
+
+Redis.silence_deprecations = true
 Sidekiq.logger.level = Logger::WARN
 
 class Empty
@@ -12,14 +16,28 @@ class Empty
 end
 
 unless Sidekiq.server?
-  jobs = Integer(ARGV.first)
-  PORTS.each do |port|
-    worker = spawn({ "PORT" => port }, "sidekiq", "-r", File.expand_path(__FILE__), "-c", "20")
+  ports, name, jobs, seconds_max = ARGV[0].split(","), ARGV[1], Integer(ARGV[2]), Integer(ARGV[3])
+  Sidekiq.redis = { url: url_of(ports.first) }
+  ports.each do |port|
+    worker = spawn({ "REDIS_URL" => url_of(port) }, "sidekiq", "-r", File.expand_path(__FILE__), "-c", "20", "-q", name, out: File::NULL)
     at_exit { Process.kill("KILL", worker) }
   end
-  sleep 0.1 until Sidekiq::ProcessSet.new.size == PORTS.size
-  began = Time.now
-  Array.new(jobs) { [] }.each_slice(100) { |args| Sidekiq::Client.push_bulk("class" => Empty, "args" => args) }
-  sleep 0.01 until Sidekiq::Queue.new.size.zero?
-  puts "sidekiq: #{(jobs / (Time.now - began)).round} jobs a second"
+  # The workers of earlier runs are still listed.
+  Timeout.timeout(60) { sleep 0.1 until Sidekiq::ProcessSet.new.count { |each| each["queues"] == [name] } == ports.size }
+
+  batches = Queue.new((1..jobs).each_slice(100).map { |slice| slice.map { [] } }).close
+  added = Array.new(ports.size, 0)
+  Thread.abort_on_exception = true
+  began = now
+  producers = ports.each_with_index.map do |port, index|
+    client = Sidekiq::Client.new(ConnectionPool.new { Redis.new(url: url_of(port)) })
+    Thread.new do
+      while (args = batches.pop)
+        added[index] += client.push_bulk("class" => Empty, "queue" => name, "args" => args).size
+      end
+    end
+  end
+  queue = Sidekiq::Queue.new(name)
+  sleep 0.01 until (producers.none?(&:alive?) && queue.size.zero?) || now - began > seconds_max
+  puts "#{added.sum - queue.size} #{now - began}"
 end

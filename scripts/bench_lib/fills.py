@@ -1,0 +1,103 @@
+"""Steps that fill a server: files of commands, which are written once and sent by `redis-cli --pipe`."""
+
+import contextlib
+import hashlib
+import itertools
+import random
+import threading
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from .programs import scratch, started
+from .servers import Server, Torc
+
+CHUNK = 1000  # elements of one command
+DIGITS = 14  # as in command_load
+
+_writing = threading.Lock()  # servers are filled side by side, from the same files
+
+
+def pipe(files: Sequence[Path], ports: Sequence[int]) -> None:
+    with contextlib.ExitStack() as stack:
+        for finish in [stack.enter_context(started("redis-cli", "-p", port, "--pipe", "--pipe-timeout", 0, stdin=file))
+                       for file, port in zip(files, itertools.cycle(ports))]:
+            finish()
+
+
+@dataclass(frozen=True)
+class Fill:
+    """The command `each` for the numbers below `count`, in ascending order. With `into`, `each` are arguments, which follow that
+    command many at a time. A word may end in @k, the number, or in @v, random bytes."""
+    count: int
+    each: str
+    into: str = ""
+    value_bytes: int = 100
+
+    def __call__(self, server: Server) -> None:
+        parts = 1 if self.into else len(server.ports)
+        pipe([self.file(part, parts) for part in range(parts)], server.ports)
+
+    def file(self, part: int = 0, parts: int = 1) -> Path:
+        path = scratch() / hashlib.sha1(f"{self} {part} {parts}".encode()).hexdigest()
+        with _writing:
+            if not path.exists():
+                numbers = range(self.count * part // parts, self.count * (part + 1) // parts)
+                with open(path, "wb") as file:
+                    file.writelines(self._commands(numbers[first:first + CHUNK]) for first in range(0, len(numbers), CHUNK))
+        return path
+
+    def _commands(self, numbers: range) -> bytes:
+        """One format for the whole chunk: encoding word by word would take longer than the servers do."""
+        into, each = self.into.split(), self.each.split()
+        if into:
+            text = f"*{len(into) + len(each) * len(numbers)}\r\n{self._format(into)}{self._format(each) * len(numbers)}"
+        else:
+            text = f"*{len(each)}\r\n{self._format(each)}" * len(numbers)
+        columns = [numbers if word.endswith("@k") else [random.randbytes(self.value_bytes) for _ in numbers]
+                   for word in each if word.endswith(("@k", "@v"))]
+        return text.encode() % tuple(itertools.chain.from_iterable(zip(*columns, strict=True)))
+
+    def _format(self, words: list[str]) -> str:
+        sizes = {"@k": DIGITS - 2, "@v": self.value_bytes - 2}
+        text = "".join(f"${len(word) + sizes.get(word[-2:], 0)}\r\n{word}\r\n" for word in words)
+        return text.replace("@k\r", f"%0{DIGITS}d\r").replace("@v\r", "%b\r")
+
+
+@dataclass(frozen=True)
+class Strings:
+    """The keys value:@k with 100 random bytes, in the way that is quickest for the server."""
+    count: int
+
+    @property
+    def sets(self) -> Fill:
+        return Fill(self.count, "SET value:@k @v")
+
+    def __call__(self, server: Server) -> None:
+        (self.sets if isinstance(server, Torc) else Fill(self.count, "value:@k @v", into="MSET"))(server)
+
+
+@dataclass(frozen=True)
+class Script:
+    """Loads a Lua script. As text, it is the command that runs it."""
+    lua: str
+
+    def __call__(self, server: Server) -> None:
+        server.command("SCRIPT", "LOAD", self.lua)
+
+    def __str__(self) -> str:
+        return f"EVALSHA {hashlib.sha1(self.lua.encode()).hexdigest()}"
+
+
+def collection(kind: str, size: int) -> Fill:
+    """The key KIND:SIZE, whose elements e:@k have 16 bytes."""
+    add, each = {"hash": ("HSET", "e:@k v:@k"), "set": ("SADD", "e:@k"), "zset": ("ZADD", "@k e:@k"), "list": ("RPUSH", "e:@k")}[kind]
+    return Fill(size, each, into=f"{add} {kind}:{size}")
+
+
+def counters(count: int) -> Fill:
+    return Fill(count, "SET counter:@k 0")
+
+
+def small_hashes(count: int) -> Fill:
+    return Fill(count, "HSET hash:@k " + " ".join(f"field:{digit} v:@k" for digit in range(10)))

@@ -1,0 +1,1 @@
+"""The suites of scripts/bench: lists of rows."""

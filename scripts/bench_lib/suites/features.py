@@ -1,0 +1,83 @@
+"""What no other suite times: publish/subscribe, HyperLogLog, bit fields, causal keys, whole collections and more.
+
+Small requests come from 50 connections; those on a whole large collection, or a large bitmap, from one, which sends Valkey WAIT 1
+in place of WAITAOF. Valkey has no causal keys, and gets SET and GET in their place.
+"""
+
+import contextlib
+import select
+import socket
+import time
+from functools import partial
+
+from chaos_lib.resp import encode
+
+from ..fills import Fill, Script, collection
+from ..loads import NEW_KEYS, VALUE, Load
+from ..programs import Failure
+from ..rows import RATE, Figures, Options, Parser, Row, Rows, Step, add_number, torc_beside
+from ..servers import HOST, Server, Torc, Valkey
+
+UNDECLARED = Script("return redis.call('INCR', 'undeclared:' .. ARGV[1])")
+KEYS = 10_000
+
+
+def deliveries(size: int, seconds: int, server: Server) -> Figures:
+    """The messages that a subscriber gets, of which each daemon has one."""
+    with contextlib.ExitStack() as stack:
+        subscribers = [stack.enter_context(socket.create_connection((HOST, port), 10)) for port in (server.ports * 3)[:3]]
+        for subscriber in subscribers:
+            subscriber.sendall(encode("SUBSCRIBE", "news"))
+            subscriber.recv(1024)
+        load = Load(f"PUBLISH news {'m' * size}", seconds)
+        received = 0
+        with load.started(server) as finish:
+            end = time.monotonic() + seconds
+            while time.monotonic() < end:
+                for subscriber in select.select(subscribers, [], [], 0.1)[0]:
+                    if not (data := subscriber.recv(1 << 20)):
+                        raise Failure("a subscriber was disconnected")
+                    received += len(data)
+                time.sleep(0.002)  # larger reads leave the cores to the servers
+            figures = finish()
+    return figures | {RATE: received / len(encode("message", "news", "m" * size)) / len(subscribers) / seconds}
+
+
+def add_options(parser: Parser) -> None:
+    add_number(parser, "--elements", 100_000, "of a large collection")
+    parser.set_defaults(seconds=1)
+
+
+def rows(options: Options) -> Rows:
+    servers, seconds, large = torc_beside(options, Valkey()), options.seconds, options.elements
+
+    def row(title: str, text: str, *steps: Step, keys: int = KEYS, connections: int = 50, in_valkey: str = "") -> Row:
+        def measure(server: Server) -> Figures:
+            return Load(in_valkey if in_valkey and not isinstance(server, Torc) else text, seconds, keys, connections)(server)
+
+        return Row(title, servers, measure, steps)
+
+    def causal_keys(server: Server) -> None:
+        (Fill(KEYS, "TORC.SETV causal:@k @v") if isinstance(server, Torc) else Fill(KEYS, "SET causal:@k @v"))(server)
+
+    for size in (100, 10_000):
+        yield Row(f"PUBLISH of {size:,} bytes to three subscribers", servers, partial(deliveries, size, seconds))
+    dense = Fill(large, "e:@k", into="PFADD dense")
+    yield row("PFADD in small HyperLogLogs", "PFADD sparse:@k e:@r SYNC")
+    yield row("PFADD in one large HyperLogLog", "PFADD dense e:@r SYNC", dense)
+    yield row("PFCOUNT of it", "PFCOUNT dense", dense)
+    yield row("BITFIELD INCRBY in small bitmaps", "BITFIELD bits:@k INCRBY u8 #@d 1 SYNC")
+    yield row("BITFIELD INCRBY in a bitmap of 1 MB", "BITFIELD bitmap INCRBY u8 #100000@d 1 SYNC", connections=1)
+    yield row("TORC.SETV of a new causal key", f"TORC.SETV new:@k {VALUE}", keys=NEW_KEYS, in_valkey=f"SET new:@k {VALUE} SYNC")
+    yield row("TORC.GETV of a causal key", "TORC.GETV causal:@k", causal_keys, in_valkey="GET causal:@k")
+    yield row("TORC.GETV, and TORC.SETV with that causal context", f"TORC.GETV causal:@k ;; TORC.SETV causal:@s {VALUE} CONTEXT @1",
+              causal_keys, in_valkey=f"GET causal:@k ;; SET causal:@s {VALUE} SYNC")
+    yield row("SELECT 1 and SET", f"SELECT 1 ; SET value:@k {VALUE} SYNC")
+    yield row("a script with an undeclared key", f"{UNDECLARED} 0 @k SYNC", UNDECLARED)
+    for size, connections in [(10, 50), (large, 1)]:
+        for title, text, fill in [
+                ("HGETALL", f"HGETALL hash:{size}", collection("hash", size)),
+                ("XRANGE", f"XRANGE stream:{size} - +", Fill(size, f"XADD stream:{size} * field v:@k")),
+                ("SORT", f"SORT list:{size} ALPHA DESC", collection("list", size)),
+                ("ZUNIONSTORE", f"ZUNIONSTORE union:@k 1 zset:{size} SYNC", collection("zset", size))]:
+            yield row(f"{title} of {size:,} elements", text, fill, keys=KEYS if connections > 1 else 1, connections=connections)

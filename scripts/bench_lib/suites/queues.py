@@ -1,0 +1,112 @@
+"""Blocking pops, consumer groups, Sidekiq and BullMQ, wake-ups and idle waiters.
+
+Producers and workers use all three daemons. The list and the stream have 50 of each, and count what the workers finish. Sidekiq
+and BullMQ run unchanged, so without WAITAOF: three producers, and three workers of 20 jobs at a time. Their turn ends after 30 s
+at the latest.
+"""
+
+import contextlib
+import itertools
+import select
+import socket
+import statistics
+import time
+from functools import partial
+
+from chaos_lib.resp import Connection, encode
+
+from ..loads import Load, with_commas
+from ..programs import ROOT, Failure, cpu_percents, installed, run, wait_until
+from ..rows import ERRORS, RATE, Figures, Options, Parser, Row, Rows, add_number, at_least, at_most, torc_beside
+from ..servers import HOST, Server, Valkey
+
+JOBS_SECONDS_MAX = 30
+WAKE_UPS_PER_SECOND = 100
+CPU = "% of a core, busiest process"
+
+# What one turn leaves in its queue must not feed the workers of the next.
+_queue_names = (f"queue{number}" for number in itertools.count())
+
+
+def producers_and_workers(produce: str, work: str, seconds: int, server: Server) -> Figures:
+    key = next(_queue_names)
+    if "GROUP" in work:
+        server.command("XGROUP", "CREATE", key, "workers", "$", "MKSTREAM")
+    # The producers go on a little longer, or the last workers would wait for their timeout.
+    with Load(produce.replace("KEY", key), seconds + 0.3).started(server) as finish:
+        worked = Load(work.replace("KEY", key), seconds)(server)
+        produced = finish()
+    unacknowledged = server.command("XPENDING", key, "workers")[0] if "GROUP" in work else 0
+    server.command("DEL", key)
+    return {RATE: worked[RATE], "added per second": produced[RATE], ERRORS: worked[ERRORS] + produced[ERRORS] + unacknowledged}
+
+
+def library(interpreter: str, program: str, jobs: int, server: Server) -> Figures:
+    output = run("env", f"NODE_PATH={installed('clients')}", interpreter, ROOT / "tests/bench" / program,
+                 with_commas((server.ports * 3)[:3]), next(_queue_names), jobs, JOBS_SECONDS_MAX)
+    done, seconds = map(float, output.split()[-2:])
+    return {RATE: done / seconds, "jobs done": done}
+
+
+def reply_at(connection: Connection) -> object:
+    while not (replies := connection.receive()):
+        pass
+    return replies[0]
+
+
+def wake_ups(count: int, server: Server) -> Figures:
+    """From the beginning of a push until the worker has the element."""
+    key, delays = next(_queue_names), []
+    with contextlib.ExitStack() as stack:
+        connections = [stack.enter_context(server.connect(index)) for index in range(3)]
+        for worker, producer in itertools.islice(itertools.cycle(itertools.permutations(connections, 2)), count):
+            worker.send(encode("BRPOP", key, 10))
+            time.sleep(1 / WAKE_UPS_PER_SECOND)
+            began = time.monotonic()
+            producer.send(encode("LPUSH", key, "job"))
+            popped = reply_at(worker)
+            delays.append(1000 * (time.monotonic() - began))
+            pushed = reply_at(producer)
+            if popped != [key.encode(), b"job"]:
+                raise Failure(f"LPUSH gave {pushed}, and BRPOP {popped}")
+    return {"p99 ms": statistics.quantiles(delays, n=100, method="inclusive")[-1], "p50 ms": statistics.median(delays)}
+
+
+def idle_waiters(waiters: int, keys: int, seconds: int, server: Server) -> Figures:
+    def blocked() -> int:
+        infos = [server.command("INFO", "clients", index=index) for index in range(len(server.ports))]
+        return sum(int(info.partition(b"blocked_clients:")[2].split()[0]) for info in infos)
+
+    wait_until(lambda: blocked() == 0, "earlier waiters are gone", 30)
+    with contextlib.ExitStack() as stack:
+        answers = select.poll()
+        for number, port in zip(range(waiters), itertools.cycle(server.ports)):
+            waiter = stack.enter_context(socket.create_connection((HOST, port), 10))
+            waiter.sendall(encode("BRPOP", f"idle:{number % keys}", 0))
+            answers.register(waiter, select.POLLIN)
+        wait_until(lambda: blocked() == waiters, "all waiters are blocked", 30)
+        time.sleep(1)
+        figures = {CPU: max(cpu_percents(server.pids, seconds)), ERRORS: len(answers.poll(0))}
+    return figures
+
+
+def add_options(parser: Parser) -> None:
+    add_number(parser, "--jobs", 20_000, "empty jobs of Sidekiq and BullMQ in a turn")
+    add_number(parser, "--waiters", 5000, "idle ones")
+
+
+def rows(options: Options) -> Rows:
+    servers, seconds, waiters = torc_beside(options, Valkey()), options.seconds, options.waiters
+    # These come first, while the servers have nothing to clean up.
+    yield Row("wake-up: from a push to a worker at another daemon", servers, partial(wake_ups, WAKE_UPS_PER_SECOND * seconds),
+              goal=at_most(10), unit="p99 ms")
+    for title, keys in [("one key", 1), ("a key each", waiters)]:
+        yield Row(f"{waiters:,} idle waiters on {title}", servers, partial(idle_waiters, waiters, keys, seconds),
+                  goal=at_most(5), unit=CPU, rounds=1)
+    for title, produce, work in [
+            ("list: LPUSH and BRPOP", "LPUSH KEY v:@r SYNC", "BRPOP KEY 2 SYNC"),
+            ("stream: XADD, and XREADGROUP with XACK", "XADD KEY * job v:@r SYNC",
+             "XREADGROUP GROUP workers w@c COUNT 1 BLOCK 2000 STREAMS KEY > SYNC ;; XACK KEY workers @2 SYNC")]:
+        yield Row(title, servers, partial(producers_and_workers, produce, work, seconds), goal=at_least(0.8))
+    yield Row("Sidekiq", servers, partial(library, "ruby", "sidekiq_load.rb", options.jobs), goal=at_least(0.5))
+    yield Row("BullMQ", servers, partial(library, "node", "bullmq_load.js", options.jobs), goal=at_least(0.5))
