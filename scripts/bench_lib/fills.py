@@ -1,18 +1,22 @@
-"""Steps that fill a server: files of commands, which are written once and sent by `redis-cli --pipe`."""
+"""Steps that fill a server. Small commands go through a file and `redis-cli --pipe`, large ones through one connection."""
 
 import contextlib
 import hashlib
 import itertools
 import random
 import threading
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from .programs import scratch, started
-from .servers import Server, Torc
+from chaos_lib.resp import Connection, ReplyError
 
-CHUNK = 1000  # elements of one command
+from .programs import Failure, scratch, started
+from .servers import Server, Torc, reply_at
+
+ELEMENTS_AT_ONCE = 50_000  # with 1000 in a command, torc takes three times as long
+COMMANDS_AT_ONCE = 1000
+TRIES_MAX = 20
 DIGITS = 14  # as in command_load
 
 _writing = threading.Lock()  # servers are filled side by side, from the same files
@@ -25,6 +29,18 @@ def pipe(files: Sequence[Path], ports: Sequence[int]) -> None:
             finish()
 
 
+def send_large(command: bytes, connection: Connection) -> None:
+    """One at a time, and again if need be: a busy daemon refuses a large command that has waited too long."""
+    for _ in range(TRIES_MAX):
+        connection.send(command)
+        reply = reply_at(connection)
+        if not isinstance(reply, ReplyError):
+            return
+        if reply.word != "UNAVAILABLE":
+            break
+    raise Failure(f"the filling is refused: {reply}")
+
+
 @dataclass(frozen=True)
 class Fill:
     """The command `each` for the numbers below `count`, in ascending order. With `into`, `each` are arguments, which follow that
@@ -35,8 +51,12 @@ class Fill:
     value_bytes: int = 100
 
     def __call__(self, server: Server) -> None:
-        parts = 1 if self.into else len(server.ports)
-        pipe([self.file(part, parts) for part in range(parts)], server.ports)
+        if self.into:
+            with server.connect() as connection:
+                for command in self._chunks(range(self.count), ELEMENTS_AT_ONCE):
+                    send_large(command, connection)
+        else:
+            pipe([self.file(part, len(server.ports)) for part in range(len(server.ports))], server.ports)
 
     def file(self, part: int = 0, parts: int = 1) -> Path:
         path = scratch() / hashlib.sha1(f"{self} {part} {parts}".encode()).hexdigest()
@@ -44,8 +64,11 @@ class Fill:
             if not path.exists():
                 numbers = range(self.count * part // parts, self.count * (part + 1) // parts)
                 with open(path, "wb") as file:
-                    file.writelines(self._commands(numbers[first:first + CHUNK]) for first in range(0, len(numbers), CHUNK))
+                    file.writelines(self._chunks(numbers, COMMANDS_AT_ONCE))
         return path
+
+    def _chunks(self, numbers: range, size: int) -> Iterator[bytes]:
+        return (self._commands(numbers[first:first + size]) for first in range(0, len(numbers), size))
 
     def _commands(self, numbers: range) -> bytes:
         """One format for the whole chunk: encoding word by word would take longer than the servers do."""

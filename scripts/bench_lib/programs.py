@@ -5,6 +5,7 @@ import functools
 import os
 import signal
 import subprocess
+import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator
@@ -17,6 +18,14 @@ PATIENCE_SECONDS = 900  # for one program, or one change of a cluster
 
 class Failure(Exception):
     """A measurement gave no figure. The text says why."""
+
+
+def say(text: str) -> None:
+    print(text, file=sys.stderr, flush=True)
+
+
+def shortened(text: str) -> str:
+    return " ".join(text.split())[:300]
 
 
 def scratch() -> Path:
@@ -36,10 +45,12 @@ def started(*command: object, stdin: Path | str = os.devnull, stdout: IO[bytes] 
             code = process.wait(seconds)
             output.seek(0)
             errors.seek(0)
+            printed, complaint = (file.read().decode(errors="replace") for file in (output, errors))
             if code != 0:
-                said = (errors.read() or output.read()).decode(errors="replace").strip()
-                raise Failure(f"{Path(str(command[0])).name} ended with {code}: {' '.join(said.splitlines()[:6])[:400]}")
-            return output.read().decode(errors="replace")
+                raise Failure(f"{Path(str(command[0])).name} ended with {code}: {shortened(complaint or printed)}")
+            if complaint:
+                say(f"  {shortened(complaint)}")
+            return printed
 
         try:
             yield finish

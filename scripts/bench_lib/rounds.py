@@ -3,13 +3,12 @@
 import contextlib
 import statistics
 import subprocess
-import sys
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 
-from .programs import Failure, cpu_percents
+from .programs import Failure, cpu_percents, say
 from .rows import ERRORS, Figures, Options, Row
 from .servers import Server
 
@@ -43,10 +42,6 @@ class Result:
             say(f"  {server.name} FAILED: {error}")
 
 
-def say(text: str) -> None:
-    print(text, file=sys.stderr, flush=True)
-
-
 def start_servers(result: Result, everyone: set[Server], base_port: int) -> None:
     """Also those anew that have died in an earlier row."""
     for server in result.row.servers:
@@ -73,8 +68,8 @@ def prepare(result: Result, server: Server) -> bool:
         for step in steps:
             step(server)
             server.done_steps.add(step)
-    if (seconds := time.monotonic() - began) > 1:
-        say(f"  {server.name} is filled after {seconds:.0f} s")
+    if (seconds := time.monotonic() - began) > 1 and server.name not in result.failures:
+        say(f"  {server.name} is prepared after {seconds:.0f} s")
     return bool(steps)
 
 

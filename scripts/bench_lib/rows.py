@@ -12,6 +12,7 @@ Parser: TypeAlias = argparse.ArgumentParser
 Figures = dict[str, float]  # by the heading of their column
 Step = Callable[[Any], object]  # prepares a server
 
+ALSO = "other torcd"
 RATE = "per second"
 ERRORS = "errors"  # the only figure of which the rounds are summed
 
@@ -50,7 +51,7 @@ Rows = Iterator[Row]
 
 
 def torc_beside(options: Options, *others: Server) -> list[Server]:
-    also = [Torc("other torcd", options.flags, torcd=options.also)] if options.also else []
+    also = [Torc(ALSO, options.flags, torcd=options.also)] if options.also else []
     return [Torc(flags=options.flags), *others, *also]
 
 

@@ -28,6 +28,12 @@ def fetch(port: int, path: str, body: bytes | None = None) -> str:
         return str(answer.read().decode())
 
 
+def reply_at(connection: Connection) -> object:
+    while not (replies := connection.receive()):
+        pass
+    return replies[0]
+
+
 class Server:
     """Its processes listen for clients from `port` on, and may use the ports 100 and 200 above these."""
 

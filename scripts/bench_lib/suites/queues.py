@@ -13,12 +13,12 @@ import statistics
 import time
 from functools import partial
 
-from chaos_lib.resp import Connection, encode
+from chaos_lib.resp import encode
 
 from ..loads import Load, with_commas
 from ..programs import ROOT, Failure, cpu_percents, installed, run, wait_until
 from ..rows import ERRORS, RATE, Figures, Options, Parser, Row, Rows, add_number, at_least, at_most, torc_beside
-from ..servers import HOST, Server, Valkey
+from ..servers import HOST, Server, Valkey, reply_at
 
 JOBS_SECONDS_MAX = 30
 WAKE_UPS_PER_SECOND = 100
@@ -46,12 +46,6 @@ def library(interpreter: str, program: str, jobs: int, server: Server) -> Figure
                  with_commas((server.ports * 3)[:3]), next(_queue_names), jobs, JOBS_SECONDS_MAX)
     done, seconds = map(float, output.split()[-2:])
     return {RATE: done / seconds, "jobs done": done}
-
-
-def reply_at(connection: Connection) -> object:
-    while not (replies := connection.receive()):
-        pass
-    return replies[0]
 
 
 def wake_ups(count: int, server: Server) -> Figures:

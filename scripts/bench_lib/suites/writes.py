@@ -3,14 +3,13 @@
 50 connections, 100-byte values. Commands joined by "and" count as one request; the second follows the reply to the first.
 """
 
-import contextlib
 import threading
 import time
 
 from ..fills import Fill, Script, Strings, counters, pipe, small_hashes
 from ..loads import NEW_KEYS, VALUE, Load
 from ..programs import Failure
-from ..rows import RATE, Figures, Options, Parser, Row, Rows, Step, add_number, at_least, torc_beside
+from ..rows import ALSO, RATE, Figures, Options, Parser, Row, Rows, Step, add_number, at_least, torc_beside
 from ..servers import Etcd, Server, Torc, Valkey
 from .atomic import beside_etcd, transaction
 
@@ -62,9 +61,13 @@ def rows(options: Options) -> Rows:
         with (Load(f"{RUNAWAY} 1 runaway:@k", seconds, count, connections=8).started(torc, torc.ports[:1]) as finish_runaways,
               Load(hset, seconds, count).started(torc, torc.ports[1:]) as finish):
             figures = finish()
-            with contextlib.suppress(Failure):  # each of them must fail
+            try:
                 finish_runaways()
-            return figures
+            except Failure as error:
+                if "the script takes more than" in str(error):
+                    return figures
+                raise
+            raise Failure("an endless script has succeeded")
 
     yield row("SET", 1.4, f"SET value:@k {VALUE} SYNC", strings)
     yield row("SET, 16 in flight", 1.0, f"SET value:@k {VALUE} SYNC", strings, depth=16)
@@ -80,7 +83,7 @@ def rows(options: Options) -> Rows:
     yield row("MULTI over the same two keys", 0.5, transaction(2, "hot"), keys=2)
     yield row("MSET of 10 keys", 0.5, f"MSET {f'value:@k {VALUE} ' * 10}SYNC", strings)
     yield row("MGET of 10 keys", 0.55, "MGET" + " value:@k" * 10, strings)
-    yield Row("`redis-cli --pipe` of SETs", servers, piped, [strings], at_least(1.0, "other torcd"))
+    yield Row("`redis-cli --pipe` of SETs", servers, piped, [strings], at_least(1.0, ALSO))
     yield from beside_etcd([servers[0], Etcd("etcd")], 2, count, seconds)
     yield Row("INCR at two daemons, while the third stalls for 300 ms of each 400", clusters, beside_stalls, [numbers])
     yield Row("HSET at two daemons, beside runaway scripts at the third", clusters, beside_runaways, [hashes, RUNAWAY])
