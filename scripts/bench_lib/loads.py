@@ -10,6 +10,7 @@ from .programs import ROOT, built, run, scratch, started
 from .rows import ERRORS, RATE, Figures
 from .servers import Server
 
+CONNECTIONS = 50
 VALUE = "0" * 86 + "@r"  # 100 bytes
 NEW_KEYS = 10**14  # so many that none comes twice
 
@@ -32,7 +33,7 @@ class Load:
     text: str
     seconds: float
     keys: int = 1
-    connections: int = 50
+    connections: int = CONNECTIONS
     depth: int = 1
     allows_null: bool = False
 
@@ -43,8 +44,8 @@ class Load:
     @contextlib.contextmanager
     def started(self, server: Server, ports: Sequence[int] = ()) -> Iterator[Callable[[], Figures]]:
         text = " ; ".join([self.text.removesuffix(" SYNC")] * (self.depth - 1) + [self.text])
-        # Without other writers, WAITAOF waits up to a second for a replica's next report.
-        sync = server.sync if self.connections > 1 else "WAIT 1 0"
+        # Among few writers, WAITAOF often waits up to a second for a replica's next report.
+        sync = server.sync if self.connections >= CONNECTIONS else "WAIT 1 0"
         words = text.replace("SYNC", f"; {sync}" if server.sync else "").split()
         with started(command_load(), *["--nulls"] * self.allows_null, with_commas(ports or server.ports), self.connections,
                      self.seconds, self.keys, *words) as finish:
@@ -56,7 +57,7 @@ class Load:
 
 
 def load_bench(words: str, depth: int, requests: int, server: Server, login: Sequence[object] = ()) -> Figures:
-    """Of tests/bench/load_bench.cc, with 50 connections. With 16 in flight it sends four times as many requests."""
-    output = run(built("load_bench"), with_commas(server.ports), words + ",waitaof" * bool(server.sync), 50, depth,
+    """Of tests/bench/load_bench.cc. With 16 in flight it sends four times as many requests."""
+    output = run(built("load_bench"), with_commas(server.ports), words + ",waitaof" * bool(server.sync), CONNECTIONS, depth,
                  requests * (4 if depth > 1 else 1), *login)
     return dict(zip([RATE, "p50 ms", "p99 ms"], map(float, output.split()), strict=True))

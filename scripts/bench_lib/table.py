@@ -59,8 +59,14 @@ def cells_of(result: Result) -> Cells:
 def table_of(results: list[Result]) -> str:
     rows = [cells_of(result) for result in results]
     names = [server.name for server in results[0].row.servers]
-    columns = sorted({column: None for cells in rows for column in cells},
-                     key=lambda column: (names.index(column[0]), {"ratio": 1, "goal": 2}.get(column[1], 0)))
+
+    def place(column: tuple[str, str]) -> tuple[int, int]:
+        """A goal follows what it judges: the figure of the first server, or the ratio to another."""
+        name, heading = column
+        order = {f"{name}, {results[0].row.unit}": -2, "goal": -1} if name == names[0] else {"ratio": 1, "goal": 2}
+        return names.index(name), order.get(heading, 0)
+
+    columns = sorted({column: None for cells in rows for column in cells}, key=place)
     lines = [" | ".join(["|", *(heading for _, heading in columns)]) + " |", "|---|" + "--:|" * len(columns)]
     for result, cells in zip(results, rows, strict=True):
         lines.append(f"| {' | '.join([result.row.title, *(cells.get(column, '') for column in columns)])} |")

@@ -1,7 +1,7 @@
 """Hashes, sets, sorted sets and lists of several sizes, and a sliding-window limiter.
 
-50 connections on many small hashes or sorted sets; 10 on one collection. Commands joined by "and" are sent together, and count as
-one request.
+50 connections on many small hashes or sorted sets; 10 on one collection, which send Valkey WAIT 1 in place of WAITAOF.
+Commands joined by "and" are sent together, and count as one request.
 """
 
 from ..fills import Script, collection, counters, small_hashes
