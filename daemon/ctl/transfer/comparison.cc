@@ -26,9 +26,21 @@ uint64_t chained(uint64_t before, std::string_view word) {
   return std::hash<std::string>()(std::to_string(before).append(" ").append(word));
 }
 
+// PFCOUNT of a Redis writes its result into the header of a HyperLogLog.
+void clear_cached_count(std::string& value) {
+  using std::string_view_literals::operator""sv;
+  constexpr size_t kCountAt = 8;
+  constexpr size_t kCountBytes = 8;
+  const bool is_counter =
+      value.starts_with("HYLL\0\0\0\0"sv) || value.starts_with("HYLL\1\0\0\0"sv);
+  if (is_counter && value.size() >= kCountAt + kCountBytes)
+    value.replace(kCountAt, kCountBytes, kCountBytes, '\0');
+}
+
 // A chain where the order counts, and else a sum.
 void add_to_digest(const std::string& type, Words& command, uint64_t& content) {
   if (command.front() == "XCLAIM") command[kClaimTimePosition].clear();
+  if (type == "string") clear_cached_count(command[2]);
   const bool is_ordered = type == "stream" || type == "string" || type == "list";
   const size_t step = is_ordered || type == "set" ? 1 : 2;
   for (size_t i = 2; i < command.size(); i += step) {
