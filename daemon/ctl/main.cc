@@ -9,6 +9,7 @@
 #include <exception>
 #include <expected>
 #include <functional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -407,9 +408,21 @@ std::string unknown_word(const CLI::App& app) {
          torc::input::did_you_mean(word, is_option ? options : commands);
 }
 
+// Returns the command line, and wipes the passwords of its URLs from what `ps` shows.
+std::vector<std::string> take_command_line(std::span<char*> arguments) {
+  std::vector<std::string> typed(arguments.begin(), arguments.end());
+  for (size_t i = 0; i < typed.size(); ++i) {
+    std::string shown = without_passwords(typed[i]);
+    shown.resize(typed[i].size());
+    std::ranges::copy(shown, arguments[i]);
+  }
+  return typed;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
+  const std::vector<std::string> typed = take_command_line({argv, argv + argc});
   // A closed pipe or connection is reported as an error, not by a signal.
   std::signal(SIGPIPE, SIG_IGN);
   reserve_closed_streams();
@@ -530,7 +543,7 @@ int main(int argc, char** argv) {
       ->needs(name_option)
       ->excludes(keep_option);
 
-  RestoreOptions restored{.typed = {argv, argv + argc}};
+  RestoreOptions restored{.typed = typed};
   CLI::App* restore_command =
       command("restore", "write the keys of a backup to a new or a running cluster",
               [&](Client& client) { return restore(client, restored); });
@@ -563,7 +576,8 @@ int main(int argc, char** argv) {
   arrange_help(app);
 
   try {
-    app.parse(argc, argv);
+    app.parse(
+        std::vector<std::string>(typed.rbegin(), typed.rend() - 1));  // CLI11 wants them reversed
   } catch (const CLI::ParseError& error) {
     if (error.get_exit_code() == 0 && app.exit(error) == 0) return succeed();
     const std::string unknown = unknown_word(app);
