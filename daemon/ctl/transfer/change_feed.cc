@@ -1,5 +1,6 @@
 #include "daemon/ctl/transfer/change_feed.h"
 
+#include <array>
 #include <utility>
 
 #include "daemon/ctl/top_text.h"
@@ -12,6 +13,18 @@ constexpr std::chrono::milliseconds kPongWaitMax(15'000);
 constexpr int kMessagesPerPollMax = 100'000;
 constexpr size_t kChangesBytesMax = size_t{1} << 30;
 constexpr size_t kChangeOverheadBytes = 96;
+// RESETSTAT is among them since it hides the calls of the others.
+constexpr std::array kGroupCommands = {"xreadgroup",
+                                       "xack",
+                                       "xclaim",
+                                       "xautoclaim",
+                                       "xsetid",
+                                       "xgroup|create",
+                                       "xgroup|setid",
+                                       "xgroup|destroy",
+                                       "xgroup|createconsumer",
+                                       "xgroup|delconsumer",
+                                       "config|resetstat"};
 
 }  // namespace
 
@@ -27,17 +40,20 @@ std::expected<ChangeFeed, std::string> ChangeFeed::open(Client& server) {
   if (!reply)
     return std::unexpected("--follow needs CLIENT TRACKING and SUBSCRIBE: " + reply.error());
   ChangeFeed feed(server, *std::move(listener));
-  const auto swaps = feed.count_swaps();
-  if (!swaps) return std::unexpected(swaps.error());
-  feed.swaps_ = *swaps;
+  const auto calls = feed.count_untracked();
+  if (!calls) return std::unexpected(calls.error());
+  feed.calls_ = *calls;
   return feed;
 }
 
-// Tracking does not tell of SWAPDB.
-std::expected<std::string, std::string> ChangeFeed::count_swaps() {
+std::expected<ChangeFeed::UntrackedCalls, std::string> ChangeFeed::count_untracked() {
   const auto info = only(ask_with_retries(*server_, {WordViews{"INFO", "commandstats"}}));
   if (!info) return std::unexpected(info.error());
-  return std::string(info_field(text_of(**info), "cmdstat_swapdb"));
+  UntrackedCalls calls;
+  calls.swaps = info_field(text_of(**info), "cmdstat_swapdb");
+  for (const char* const command : kGroupCommands)
+    calls.groups.append(info_field(text_of(**info), std::string("cmdstat_") + command)) += '\n';
+  return calls;
 }
 
 std::expected<bool, std::string> ChangeFeed::receive(std::chrono::milliseconds wait) {
@@ -52,13 +68,15 @@ std::expected<bool, std::string> ChangeFeed::receive(std::chrono::milliseconds w
   if (parts[2]->type == REDIS_REPLY_NIL) loss_ = "a database of the source was flushed";
   if (bytes_ > kChangesBytesMax) loss_ = "too many keys have changed";
   if (!loss_.empty()) return true;
-  for (const redisReply* const key : parts_of(*parts[2])) {
-    const auto [kept, is_new] = keys_.emplace(text_of(*key));
-    if (!is_new) continue;
-    order_.push_back({&*kept, Clock::now()});
-    bytes_ += kChangeOverheadBytes + kept->size();
-  }
+  for (const redisReply* const key : parts_of(*parts[2])) add(text_of(*key));
   return true;
+}
+
+void ChangeFeed::add(std::string_view key) {
+  const auto [kept, is_new] = keys_.emplace(key);
+  if (!is_new) return;
+  order_.push_back({&*kept, Clock::now()});
+  bytes_ += kChangeOverheadBytes + kept->size();
 }
 
 Outcome ChangeFeed::poll() {
@@ -71,9 +89,10 @@ Outcome ChangeFeed::poll() {
 }
 
 Outcome ChangeFeed::catch_up() {
-  const auto swaps = count_swaps();
-  if (!swaps) return std::unexpected(swaps.error());
-  if (*swaps != swaps_) loss_ = "databases of the source were swapped";
+  const auto calls = count_untracked();
+  if (!calls) return std::unexpected(calls.error());
+  if (calls->swaps != calls_.swaps) loss_ = "databases of the source were swapped";
+  calls_ = *calls;
   listener_.send({"PING"});
   for (awaits_pong_ = true; awaits_pong_;) {
     const auto has_come = receive(kPongWaitMax);

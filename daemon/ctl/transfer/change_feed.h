@@ -1,6 +1,7 @@
 // ChangeFeed: the names of the keys that were written at one Redis, by CLIENT TRACKING BCAST. It
 // names each key that has changed or expired since it was opened, but not the database, or else
-// says that any key may have. One thread.
+// says that any key may have. Of consumer groups and the last ids of streams it only knows that
+// some may have changed. One thread.
 #pragma once
 
 #include <chrono>
@@ -8,6 +9,7 @@
 #include <deque>
 #include <expected>
 #include <string>
+#include <string_view>
 #include <unordered_set>
 
 #include "daemon/ctl/client.h"
@@ -27,6 +29,8 @@ class ChangeFeed {
   // Waits until it knows of all writes that were answered before the call.
   Outcome catch_up();
 
+  // As if the key had changed.
+  void add(std::string_view key);
   // The oldest ones. Each is named again when it changes again.
   Words take(size_t count_max);
   size_t size() const { return order_.size(); }
@@ -34,6 +38,8 @@ class ChangeFeed {
   Clock::duration age() const;
   // Why any key may have changed; empty if it knows which.
   const std::string& loss() const { return loss_; }
+  // As of catch_up(). It differs from an earlier one if groups or last ids may have changed since.
+  const std::string& group_calls() const { return calls_.groups; }
   Client& server() const { return *server_; }
 
  private:
@@ -42,10 +48,16 @@ class ChangeFeed {
     Clock::time_point seen_at;
   };
 
+  // Lines of INFO commandstats, for the commands that tracking does not tell of.
+  struct UntrackedCalls {
+    std::string swaps;
+    std::string groups;
+  };
+
   ChangeFeed(Client& server, Client listener) : server_(&server), listener_(std::move(listener)) {}
   // False if no message has come within `wait`.
   std::expected<bool, std::string> receive(std::chrono::milliseconds wait);
-  std::expected<std::string, std::string> count_swaps();
+  std::expected<UntrackedCalls, std::string> count_untracked();
 
   Client* server_;
   Client listener_;
@@ -53,7 +65,7 @@ class ChangeFeed {
   std::unordered_set<std::string> keys_;
   std::deque<Change> order_;
   size_t bytes_ = 0;  // of both
-  std::string swaps_;
+  UntrackedCalls calls_;
   std::string loss_;
 };
 

@@ -8,6 +8,7 @@
 #include "daemon/ctl/counted.h"
 #include "daemon/ctl/transfer/change_feed.h"
 #include "daemon/ctl/transfer/comparison.h"
+#include "daemon/ctl/transfer/group_copier.h"
 #include "daemon/ctl/transfer/keyspace.h"
 #include "daemon/ctl/transfer/progress.h"
 
@@ -17,6 +18,10 @@ namespace {
 constexpr size_t kChangesAtOnce = 500;
 constexpr std::chrono::milliseconds kIdleWait(100);
 constexpr std::chrono::milliseconds kPollInterval(20);
+// Between two looks at all streams. Within these bounds, looks take a fifth of the time.
+constexpr std::chrono::milliseconds kLookPauseMin(100);
+constexpr std::chrono::milliseconds kLookPauseMax(1000);
+constexpr int kLookPauseFactor = 4;
 
 // While it lives, SIGINT and SIGTERM wait to be asked for, and so interrupt no call. The second one
 // ends the program.
@@ -52,7 +57,7 @@ class Follower {
   Outcome run() {
     for (bool is_first = true;; is_first = false) {
       const Outcome followed = follow_once(is_first);
-      feeds_.clear();
+      masters_.clear();
       if (followed && is_done_) return {};
       if (!followed) {
         if (is_fatal_ || run_ids_.empty()) return followed;
@@ -68,6 +73,14 @@ class Follower {
  private:
   static constexpr const char* kStartAgain =
       "; the target is behind: start again with --follow --delete";
+
+  using Clock = ChangeFeed::Clock;
+
+  struct Master {
+    ChangeFeed feed;
+    GroupCopier groups;
+    std::string group_calls;  // of the feed, before the last look at the streams
+  };
 
   // Over one set of connections. Succeeds when it is done, or when all keys are to be copied again.
   Outcome follow_once(bool is_first) {
@@ -93,6 +106,8 @@ class Follower {
                       "which the target keeps for now") +
           kStartAgain));
     }
+    // Before the gaps: a replica that is cut off may reconnect, and no flag lets it be followed.
+    if (Outcome refreshed = source.refresh(); !refreshed) return refreshed;
     if (const std::string gaps = source.gaps_text(); !gaps.empty()) {
       if (!options_.skips_refused) {
         return fatal(std::unexpected("the copy would not be complete: " + gaps +
@@ -103,7 +118,8 @@ class Follower {
     for (Client* const client : source.clients()) {
       auto feed = ChangeFeed::open(*client);
       if (!feed) return std::unexpected(feed.error());
-      feeds_.push_back(*std::move(feed));
+      std::string calls = feed->group_calls();
+      masters_.push_back({*std::move(feed), GroupCopier(*client, target_), std::move(calls)});
     }
     if (Outcome refreshed = source.refresh(); !refreshed) return refreshed;
     run_ids_ = source.run_ids();
@@ -112,14 +128,21 @@ class Follower {
 
   Outcome copy_all(Keyspace& source) {
     copied_ = 0;
-    const Outcome read = source.read_all([&](KeyPiece piece) {
-      if (piece.is_last) progress_.show_bar("copying", ++copied_, source.estimated_keys());
-      return write(std::move(piece));
+    const Outcome read = source.scan([&](Client& client, const WordViews& keys) {
+      Master& master = *std::ranges::find(masters_, &client,
+                                          [](const Master& one) { return &one.feed.server(); });
+      return source.read(client, keys, [&](KeyPiece piece) {
+        if (piece.type == "none") return Outcome();
+        if (piece.is_last) progress_.show_bar("copying", ++copied_, source.estimated_keys());
+        return copy(master, std::move(piece));
+      });
     });
     return read ? fatal(writer_.flush()) : read;
   }
 
   Outcome delete_surplus(Keyspace& source) {
+    // During the copy, a replica may have taken on the keys of a master that restarted empty.
+    if (Outcome refreshed = source.refresh(); !refreshed) return refreshed;
     auto target = Keyspace::open(target_, options_.credentials.database);
     if (!target) return fatal(std::unexpected(target.error()));
     return find_surplus(source, *target, [this](Client& client, const WordViews& keys) {
@@ -136,18 +159,22 @@ class Follower {
     StopSignals signals;
     while (true) {
       const bool is_last_round = is_stopping_;
-      for (ChangeFeed& feed : feeds_) {
-        if (Outcome known = feed.catch_up(); !known) return known;
-        if (feed.loss().empty()) continue;
-        print_notice(feed.loss() + "; copying all keys again");
+      for (Master& master : masters_) {
+        if (Outcome known = master.feed.catch_up(); !known) return known;
+        if (master.feed.loss().empty()) continue;
+        print_notice(master.feed.loss() + "; copying all keys again");
         return {};
       }
       // After the changes are known, since one of them may have begun a database.
       if (Outcome refreshed = source.refresh(); !refreshed) return refreshed;
+      // Before the keys, since it may add to them.
+      if (is_last_round || Clock::now() >= next_look_at_) {
+        if (Outcome copied = copy_groups(); !copied) return copied;
+      }
       const bool is_idle = changed_keys() == 0;
       show_lag();
-      for (ChangeFeed& feed : feeds_) {
-        if (Outcome copied = copy_known(source, feed); !copied) return copied;
+      for (Master& master : masters_) {
+        if (Outcome copied = copy_known(source, master); !copied) return copied;
       }
       if (is_last_round) {
         is_done_ = true;
@@ -160,9 +187,31 @@ class Follower {
     }
   }
 
+  Outcome copy_groups() {
+    const Clock::time_point began = Clock::now();
+    changed_streams_ = 0;
+    for (Master& master : masters_) {
+      const std::string& calls = master.feed.group_calls();
+      if (std::exchange(master.group_calls, calls) == calls) continue;
+      for (const GroupCopier::Batch& batch : master.groups.batches()) {
+        const auto copied = master.groups.copy(batch);
+        if (!copied) return std::unexpected(copied.error());
+        changed_streams_ += copied->changed;
+        for (const std::string& key : copied->failed) master.feed.add(key);
+        if (Outcome polled = poll(); !polled) return polled;
+      }
+    }
+    const Clock::time_point now = Clock::now();
+    streams_age_ = now - std::exchange(looked_at_, began);
+    next_look_at_ = now + std::clamp<Clock::duration>(kLookPauseFactor * (now - began),
+                                                      kLookPauseMin, kLookPauseMax);
+    return {};
+  }
+
   // As many keys as the feed has now. It does not tell their databases, so each is read in all.
-  Outcome copy_known(Keyspace& source, ChangeFeed& feed) {
-    const KeySink sink = [this](KeyPiece piece) { return write(std::move(piece)); };
+  Outcome copy_known(Keyspace& source, Master& master) {
+    ChangeFeed& feed = master.feed;
+    const KeySink sink = [&](KeyPiece piece) { return copy(master, std::move(piece)); };
     for (size_t left = feed.size(); left > 0;) {
       const Words keys = feed.take(std::min(left, kChangesAtOnce));
       left -= keys.size();
@@ -177,16 +226,22 @@ class Follower {
     return {};
   }
 
-  Outcome write(KeyPiece piece) {
-    if (piece.flaw == kKeepsChanging) {  // so the feed names it again
+  Outcome copy(Master& master, KeyPiece piece) {
+    if (piece.flaw == kKeepsChanging) {
+      master.feed.add(piece.key);  // tracking does not, if only its groups change
       has_unsettled_key_ = true;
       return {};
     }
     if (piece.flaw.starts_with("MOVED") || piece.flaw.starts_with("ASK")) {
       return std::unexpected("slots of the source move: " + piece.flaw);
     }
+    master.groups.note(piece);
+    return write(std::move(piece));
+  }
+
+  Outcome write(KeyPiece piece) {
     if (Outcome added = fatal(writer_.add(std::move(piece))); !added) return added;
-    return ChangeFeed::Clock::now() - polled_at_ < kPollInterval ? Outcome() : poll();
+    return Clock::now() - polled_at_ < kPollInterval ? Outcome() : poll();
   }
 
   Outcome flush_and_poll() {
@@ -195,27 +250,28 @@ class Follower {
   }
 
   Outcome poll() {
-    for (ChangeFeed& feed : feeds_) {
-      if (Outcome polled = feed.poll(); !polled) return polled;
+    for (Master& master : masters_) {
+      if (Outcome polled = master.feed.poll(); !polled) return polled;
     }
-    polled_at_ = ChangeFeed::Clock::now();
+    polled_at_ = Clock::now();
     return {};
   }
 
   size_t changed_keys() const {
     size_t keys = 0;
-    for (const ChangeFeed& feed : feeds_) keys += feed.size();
+    for (const Master& master : masters_) keys += master.feed.size();
     return keys;
   }
 
   void show_lag() {
     if (!progress_.is_due()) return;
-    ChangeFeed::Clock::duration age{};
-    for (const ChangeFeed& feed : feeds_) age = std::max(age, feed.age());
+    const size_t keys = changed_keys() + changed_streams_;
+    Clock::duration age = changed_streams_ > 0 ? streams_age_ : Clock::duration();
+    for (const Master& master : masters_) age = std::max(age, master.feed.age());
     const auto age_ms = std::chrono::duration_cast<std::chrono::milliseconds>(age).count();
-    progress_.show(changed_keys() == 0 ? "in sync"
-                                       : "behind by " + counted(changed_keys(), "key") + " and " +
-                                             std::to_string(age_ms) + " ms");
+    progress_.show(keys == 0 ? "in sync"
+                             : "behind by " + counted(keys, "key") + " and " +
+                                   std::to_string(age_ms) + " ms");
   }
 
   // For a failure that new connections to the source do not mend.
@@ -227,10 +283,14 @@ class Follower {
   Client& target_;
   KeyWriter& writer_;
   const CopyOptions& options_;
-  std::vector<ChangeFeed> feeds_;  // one for each master
+  std::vector<Master> masters_;
   std::set<std::string> run_ids_;  // empty until it has listened once
   Progress progress_;
-  ChangeFeed::Clock::time_point polled_at_;
+  Clock::time_point polled_at_;
+  Clock::time_point looked_at_ = Clock::now();
+  Clock::time_point next_look_at_;
+  size_t changed_streams_ = 0;     // by the last look
+  Clock::duration streams_age_{};  // the longest that their changes can have waited
   uint64_t copied_ = 0;
   int failures_ = 0;  // since all keys were last copied
   bool has_unsettled_key_ = false;

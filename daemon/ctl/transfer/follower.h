@@ -10,7 +10,8 @@
 namespace torc::ctl {
 
 // Ends well after SIGINT or SIGTERM, once the target has all that the source had then. It fails
-// rather than follow a Redis that has restarted, which may have lost its keys.
+// rather than follow a Redis that has restarted, which may have lost its keys, or a replica that
+// has lost its master.
 Outcome follow(Client& target, KeyWriter& writer, const CopyOptions& options);
 
 }  // namespace torc::ctl

@@ -13,6 +13,16 @@ namespace {
 
 constexpr std::string_view kScanCount = "500";
 constexpr uint32_t kDaemonDatabases = 16;
+constexpr const char* kCutOffReplica = "this Redis is a replica that is cut off from its master";
+
+bool is_cut_off(std::string_view info) {
+  return info_field(info, "master_link_status") == "down";
+}
+
+// It changes when the master restarts or is replaced. Empty for a master.
+std::string_view replication_id_in(std::string_view info) {
+  return info_field(info, "role") == "slave" ? info_field(info, "master_replid") : "";
+}
 
 std::expected<std::vector<RedisMaster>, std::string> fetch_masters(Client& client) {
   const auto nodes = client.ask({"CLUSTER", "NODES"});
@@ -62,9 +72,9 @@ Outcome Keyspace::open_redis(Client& client) {
                               info.error());
     return {};
   }
-  if (info_field(text_of(**info), "master_link_status") == "down") {
-    omissions_.gaps.emplace_back("this Redis is a replica that is cut off from its master");
-  }
+  if (is_cut_off(text_of(**info))) omissions_.gaps.emplace_back(kCutOffReplica);
+  replication_id_ = replication_id_in(text_of(**info));
+  if (!replication_id_.empty()) run_ids_.insert(replication_id_);
   note_info(text_of(**info));
   return {};
 }
@@ -220,8 +230,12 @@ std::expected<WordViews, std::string> Keyspace::absent(uint32_t database, const 
 
 Outcome Keyspace::refresh() {
   for (Client* const client : clients_) {
-    const auto info = only(ask_with_retries(*client, {WordViews{"INFO", "keyspace"}}));
+    const auto info =
+        only(ask_with_retries(*client, {WordViews{"INFO", "keyspace", "replication"}}));
     if (!info) return std::unexpected(info.error());
+    if (is_cut_off(text_of(**info))) return std::unexpected(kCutOffReplica);
+    if (replication_id_in(text_of(**info)) != replication_id_)
+      return std::unexpected("this Redis has changed its role or its master");
     note_databases(text_of(**info));
   }
   const auto moved = moved_slots();

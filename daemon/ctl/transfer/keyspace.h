@@ -44,14 +44,15 @@ class Keyspace {
   // Those of the keys that it does not have.
   std::expected<WordViews, std::string> absent(uint32_t database, const WordViews& keys);
 
-  // Learns of databases that have got keys. An error if slots of a Redis Cluster have moved.
+  // Learns of databases that have got keys. An error if slots of a Redis Cluster have moved, or if
+  // a replica is cut off from its master or has another one.
   Outcome refresh();
 
   Server server() const { return server_; }
   const std::vector<Client*>& clients() const { return clients_; }  // one for each master
   const std::set<uint32_t>& databases() const { return databases_; }
   uint64_t estimated_keys() const { return estimated_keys_; }
-  // Of the processes of a Redis; each has another after a restart.
+  // Of the processes of a Redis, and the replication id of a replica; a restart changes them.
   const std::set<std::string>& run_ids() const { return run_ids_; }
   const Omissions& omissions() const { return omissions_; }
   // The gaps in one line; empty if there are none.
@@ -79,6 +80,7 @@ class Keyspace {
   std::set<uint32_t> databases_;
   uint64_t estimated_keys_ = 0;
   std::set<std::string> run_ids_;
+  std::string replication_id_;  // empty unless it is a replica
   Omissions omissions_;
 };
 
