@@ -7,15 +7,7 @@
 #include "daemon/ctl/transfer/page_size.h"
 
 namespace torc::ctl {
-namespace {
 
-// The columns of XPENDING.
-constexpr size_t kPendingId = 0;
-constexpr size_t kPendingConsumer = 1;
-constexpr size_t kPendingIdle = 2;
-constexpr size_t kPendingDeliveries = 3;
-
-// A text or a number. Empty if it is null or missing.
 std::string word_at(const redisReply& array, size_t index) {
   if (index >= array.elements) return {};
   const redisReply& part = *array.element[index];
@@ -23,13 +15,19 @@ std::string word_at(const redisReply& array, size_t index) {
                                           : std::string(text_of(part));
 }
 
-// Of the names and values that XINFO answers with.
 std::string word_named(const redisReply& pairs, std::string_view name) {
   for (size_t i = 0; i < pairs.elements; i += 2) {
     if (text_of(*pairs.element[i]) == name) return word_at(pairs, i + 1);
   }
   return {};
 }
+
+Words joined(Words first, const Words& second) {
+  first.insert(first.end(), second.begin(), second.end());
+  return first;
+}
+
+namespace {
 
 void add_option(Words& command, const char* name, std::string value) {
   if (!value.empty()) command.insert(command.end(), {name, std::move(value)});
@@ -94,16 +92,12 @@ class StreamReader {
   bool add_last_id(const redisReply& stream) {
     // As Redis makes an empty stream in its own log.
     if (!has_entries_ && !add({"XADD", key_, "MAXLEN", "0", "0-1", "x", "y"})) return false;
-    Words command = {"XSETID", key_, word_named(stream, "last-generated-id")};
-    add_option(command, "ENTRIESADDED", word_named(stream, "entries-added"));
-    add_option(command, "MAXDELETEDID", word_named(stream, "max-deleted-entry-id"));
-    return add(std::move(command));
+    return add(joined({"XSETID", key_}, last_id_words(stream)));
   }
 
   bool read_group(const redisReply& group) {
     const std::string name = word_named(group, "name");
-    Words command = {"XGROUP", "CREATE", key_, name, word_named(group, "last-delivered-id")};
-    add_option(command, "ENTRIESREAD", word_named(group, "entries-read"));
+    Words command = joined({"XGROUP", "CREATE", key_, name}, position_words(group));
     std::vector<Reply> replies;
     if (!add(std::move(command)) || !ask({{"XINFO", "CONSUMERS", key_, name}}, replies) ||
         !are_answers(replies)) {
@@ -201,6 +195,19 @@ class StreamReader {
 };
 
 }  // namespace
+
+Words last_id_words(const redisReply& stream) {
+  Words words = {word_named(stream, "last-generated-id")};
+  add_option(words, "ENTRIESADDED", word_named(stream, "entries-added"));
+  add_option(words, "MAXDELETEDID", word_named(stream, "max-deleted-entry-id"));
+  return words;
+}
+
+Words position_words(const redisReply& group) {
+  Words words = {word_named(group, "last-delivered-id")};
+  add_option(words, "ENTRIESREAD", word_named(group, "entries-read"));
+  return words;
+}
 
 std::expected<PagesEnd, std::string> read_stream(Client& client, const std::string& key,
                                                  PieceCutter& cutter) {

@@ -22,4 +22,20 @@ struct PagesEnd {
 std::expected<PagesEnd, std::string> read_stream(Client& client, const std::string& key,
                                                  PieceCutter& cutter);
 
+// The columns of XPENDING.
+constexpr size_t kPendingId = 0;
+constexpr size_t kPendingConsumer = 1;
+constexpr size_t kPendingIdle = 2;
+constexpr size_t kPendingDeliveries = 3;
+
+// A text or a number. Empty if it is null or missing.
+std::string word_at(const redisReply& array, size_t index);
+// Of the names and values that XINFO answers with.
+std::string word_named(const redisReply& pairs, std::string_view name);
+// The end of XSETID, from the answer to XINFO STREAM.
+Words last_id_words(const redisReply& stream);
+// The end of XGROUP CREATE or SETID, from a group in the answer to XINFO GROUPS.
+Words position_words(const redisReply& group);
+Words joined(Words first, const Words& second);
+
 }  // namespace torc::ctl
