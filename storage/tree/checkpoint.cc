@@ -99,11 +99,11 @@ class Checkpointer {
       is_damaged_ = !number;
       free_.push_back(number.value_or(0));
     }
-    std::unique_ptr<Draft> top = draft_of(base_.node);
+    const std::unique_ptr<Draft> top =
+        header_.generation == 0 ? parent_of_slices(base_.node.entries) : draft_of(base_.node);
     if (header_.generation == 0) {
       assert(new_generation != 0);
       header_.generation = new_generation;
-      top = parent_of(std::move(top));
     }
     if (!is_damaged_) reshape_root(*top);
     if (is_damaged_) return std::unexpected(Status(StatusCode::kCorruption, kDamagedWords));
@@ -133,6 +133,22 @@ class Checkpointer {
   static std::unique_ptr<Draft> parent_of(std::unique_ptr<Draft> draft) {
     auto parent = std::make_unique<Draft>(Draft{.height = draft->height + 1});
     parent->children.push_back({.draft = std::move(draft)});
+    return parent;
+  }
+
+  // As several leaves, which are split one by one: else a million entries would be there twice.
+  static std::unique_ptr<Draft> parent_of_slices(const SortedRun& elements) {
+    constexpr size_t kSliceElements = 1 << 14;
+    auto parent = std::make_unique<Draft>(Draft{.height = 1});
+    for (size_t begin = 0; begin == 0 || begin < elements.size(); begin += kSliceElements) {
+      const size_t end = std::min(begin + kSliceElements, elements.size());
+      auto leaf = std::make_unique<Draft>();
+      leaf->entries.reserve(end - begin);
+      for (size_t i = begin; i < end; ++i) leaf->entries.push_back(elements[i]);
+      parent->children.push_back(
+          {.lowest = begin == 0 ? "" : separator(elements.key(begin - 1), elements.key(begin)),
+           .draft = std::move(leaf)});
+    }
     return parent;
   }
 
@@ -295,6 +311,7 @@ class Checkpointer {
         parts.push_back(std::move(child));
       } else if (node.height == 1) {
         split_leaf(child, parts);
+        child.draft.reset();
       } else {
         split_inner(child, parts);
       }

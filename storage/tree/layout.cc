@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <bit>
 #include <cmath>
+#include <functional>
+#include <utility>
 #include <vector>
 
 #include "storage/fixed_bytes.h"
@@ -44,36 +46,47 @@ uint64_t sorting_form(double score) {
   return (bits & kHighestBit) != 0 ? ~bits : bits | kHighestBit;
 }
 
-// The elements of a map, with their keys in one buffer.
-class MapBuilder {
- public:
-  void add(std::string_view key, std::string_view value) {
-    keys_.append(key);
-    ends_.push_back(keys_.size());
-    elements_.push_back({.value = value});
-  }
+uint64_t hash_of_name(std::string_view name) {
+  return XXH3_64bits(name.data(), name.size()) % kNameHashEnd;
+}
 
-  // Nullopt if a key is there twice.
-  std::optional<std::string> root(const TreeLimits& limits) {
-    for (size_t i = 0, begin = 0; i < ends_.size(); begin = ends_[i++])
-      elements_[i].key = std::string_view(keys_).substr(begin, ends_[i] - begin);
-    if (!std::ranges::is_sorted(elements_, {}, &Entry::key))
-      std::ranges::sort(elements_, {}, &Entry::key);
-    if (std::ranges::adjacent_find(elements_, {}, &Entry::key) != elements_.end())
-      return std::nullopt;
-    return fresh_root(elements_, limits);
+// Of a flat hash, set or sorted set. False if a name is there twice.
+bool add_by_name(RootWriter& root, ValueType type, const Elements& elements) {
+  const size_t stride = type == ValueType::kHash ? 2 : 1;
+  const size_t score_bytes = type == ValueType::kSortedSet ? sizeof(double) : 0;
+  const auto name_at = [&](size_t i) { return behind(elements[i], score_bytes); };
+  std::vector<std::pair<uint64_t, size_t>> order;  // the hash of each name, and its place
+  order.reserve(elements.size() / stride);
+  for (size_t i = 0; i < elements.size(); i += stride)
+    order.emplace_back(hash_of_name(name_at(i)), i);
+  const auto precedes = [&](const auto& a, const auto& b) {
+    return a.first != b.first ? a.first < b.first : name_at(a.second) < name_at(b.second);
+  };
+  std::ranges::sort(order, precedes);
+  if (std::ranges::adjacent_find(order, std::not_fn(precedes)) != order.end()) return false;
+  for (const auto& [hash, i] : order) {
+    root.add(name_key_from(type, hash).append(name_at(i)),
+             type == ValueType::kHash ? elements[i + 1] : elements[i].substr(0, score_bytes));
   }
+  return true;
+}
 
- private:
-  std::string keys_;
-  std::vector<size_t> ends_;
-  std::vector<Entry> elements_;
-};
+// Of a flat sorted set. False if one is malformed, or out of order.
+bool add_by_score(RootWriter& root, const Elements& elements) {
+  std::optional<ScoredMember> last;
+  for (const std::string_view element : elements) {
+    const std::optional<ScoredMember> member = ScoredMember::of(element);
+    if (!member || (last && *member <= *last)) return false;
+    root.add(score_key(*member), {});
+    last = member;
+  }
+  return true;
+}
 
 }  // namespace
 
 std::string name_key(ValueType type, std::string_view name) {
-  return name_key_from(type, XXH3_64bits(name.data(), name.size()) % kNameHashEnd).append(name);
+  return name_key_from(type, hash_of_name(name)).append(name);
 }
 
 std::string name_key_from(ValueType type, uint64_t hash) {
@@ -164,22 +177,18 @@ std::optional<std::string> root_of(ValueType type, std::string_view flat,
                                    const TreeLimits& limits) {
   const std::optional<Elements> elements = decode_collection(flat);
   if (!elements || (type == ValueType::kHash && elements->size() % 2 != 0)) return std::nullopt;
-  const std::string middle = position_between({}, {});
-  MapBuilder map;
-  for (size_t i = 0; i < elements->size(); ++i) {
-    const std::string_view element = (*elements)[i];
-    if (type == ValueType::kList) {
-      map.add(position_beside(middle, static_cast<int64_t>(i)), element);
-    } else if (type != ValueType::kSortedSet) {
-      map.add(name_key(type, element), type == ValueType::kHash ? (*elements)[++i] : "");
-    } else if (const auto member = ScoredMember::of(element)) {
-      map.add(name_key(type, member->name), element.substr(0, sizeof member->score));
-      map.add(score_key(*member), {});
-    } else {
-      return std::nullopt;
-    }
+  const size_t copies = type == ValueType::kSortedSet ? 2 : 1;
+  RootWriter root(copies * elements->size(), copies * flat.size() + kDigitBytes * elements->size(),
+                  limits);
+  if (type == ValueType::kList) {
+    const std::string middle = position_between({}, {});
+    for (int64_t distance = 0; const std::string_view element : *elements)
+      root.add(position_beside(middle, distance++), element);
+  } else if (!add_by_name(root, type, *elements) ||
+             (type == ValueType::kSortedSet && !add_by_score(root, *elements))) {
+    return std::nullopt;
   }
-  return map.root(limits);
+  return root.take();
 }
 
 }  // namespace torc::storage::tree

@@ -4,6 +4,8 @@
 #include <cassert>
 #include <utility>
 
+#include "storage/varint.h"
+
 namespace torc::storage::tree {
 namespace {
 
@@ -63,30 +65,26 @@ std::optional<Entry> take_lowest(Slices& slices) {
 
 }  // namespace
 
-// One call of range(). Ranks are those within a subtree, with the changes pending above it.
+// One call of range() or visit(). Ranks are those within a subtree, with the changes pending above
+// it.
 class OrderedMap::RangeReader {
  public:
-  RangeReader(OrderedMap& map, uint64_t& bytes_left) : map_(map), bytes_left_(bytes_left) {}
+  RangeReader(OrderedMap& map, uint64_t& bytes_left, const Visitor* visitor = nullptr,
+              bool is_reversed = false)
+      : map_(map), bytes_left_(bytes_left), visitor_(visitor), is_reversed_(is_reversed) {}
 
-  void read(const Node& node, Slices slices, uint64_t begin, uint64_t end, bool is_paid) {
-    slices.push_back({&node.entries, 0, node.entries.size()});
-    if (node.height == 0) return read_leaf(std::move(slices), begin, end);
-    std::vector<Part> parts = parts_of(node, std::move(slices), begin, end);
-    for (Part& part : parts) {
-      if (!is_paid && part.is_whole) pay(node, part.child);
-    }
-    for (Part& part : parts) {
-      if (map_.reads_too_much_ || map_.is_damaged_) return;
-      if (const std::optional<Node> child = map_.child(node, part.child)) {
-        read(*child, std::move(part.slices), part.begin, part.end, is_paid || part.is_whole);
-      } else {
-        is_complete = false;
-      }
-    }
+  // False: there is a fault, or nothing to read.
+  bool read_all(size_t begin, size_t end) {
+    assert(begin <= end && end <= map_.size());
+    if (begin == end || !map_.knows_ranks_) return false;
+    left_ = end - begin;
+    read(map_.root_.node, {}, begin, end, false);
+    if (!is_complete_ || map_.reads_too_much_) return false;
+    map_.is_damaged_ |= left_ != 0;
+    return !map_.is_damaged_;
   }
 
-  std::vector<Entry> found;
-  bool is_complete = true;
+  std::vector<Entry> found;  // with a visitor, only those of one leaf
 
  private:
   struct Part {
@@ -96,6 +94,24 @@ class OrderedMap::RangeReader {
     uint64_t end;
     bool is_whole;
   };
+
+  void read(const Node& node, Slices slices, uint64_t begin, uint64_t end, bool is_paid) {
+    slices.push_back({&node.entries, 0, node.entries.size()});
+    if (node.height == 0) return read_leaf(std::move(slices), begin, end);
+    std::vector<Part> parts = parts_of(node, std::move(slices), begin, end);
+    for (Part& part : parts) {
+      if (!is_paid && part.is_whole) pay(node, part.child);
+    }
+    if (is_reversed_) std::ranges::reverse(parts);
+    for (Part& part : parts) {
+      if (map_.reads_too_much_ || map_.is_damaged_) return;
+      if (const std::optional<Node> child = map_.child(node, part.child)) {
+        read(*child, std::move(part.slices), part.begin, part.end, is_paid || part.is_whole);
+      } else {
+        is_complete_ = false;
+      }
+    }
+  }
 
   // The children that hold elements of the range.
   static std::vector<Part> parts_of(const Node& node, Slices rest, uint64_t begin, uint64_t end) {
@@ -140,7 +156,9 @@ class OrderedMap::RangeReader {
   }
 
   void read_leaf(Slices slices, uint64_t begin, uint64_t end) {
-    if (!is_complete) return;
+    constexpr uint64_t kReservedMax = 1 << 21;  // a damaged count must not ask for all memory
+    if (!is_complete_) return;
+    if (visitor_ == nullptr && found.empty()) found.reserve(std::min(left_, kReservedMax));
     uint64_t skipped = skip_towards(slices, begin);
     for (uint64_t wanted = end - begin; wanted > 0;) {
       const std::optional<Entry> entry = take_lowest(slices);
@@ -152,22 +170,45 @@ class OrderedMap::RangeReader {
       if (skipped == 0) found.push_back({entry->key, entry->value});
       --(skipped > 0 ? skipped : wanted);
     }
+    left_ -= end - begin;
+    if (visitor_ == nullptr) return;
+    if (is_reversed_) std::ranges::reverse(found);
+    for (const Entry& entry : found) (*visitor_)(entry);
+    found.clear();
   }
 
   OrderedMap& map_;
   uint64_t& bytes_left_;
+  const Visitor* const visitor_;
+  const bool is_reversed_;
+  uint64_t left_ = 0;  // elements
+  bool is_complete_ = true;
 };
 
+// Beside its key and value, an element has a slot of up to 8 bytes, and a length of up to 4.
+RootWriter::RootWriter(size_t elements, size_t bytes, const TreeLimits& limits)
+    : header_{.page_bytes = static_cast<uint32_t>(limits.page_bytes),
+              .buffer_bytes = static_cast<uint32_t>(limits.buffer_bytes)},
+      run_(elements, bytes + 12 * elements + 2 * sizeof(RootHeader)) {}
+
+void RootWriter::add(std::string_view key, std::string_view value) {
+  header_.key_bytes += key.size();
+  header_.value_bytes += value.size();
+  run_.add({key, value});
+}
+
+std::string RootWriter::take() {
+  std::string head = begin_root(header_, {});
+  append_varint(head, 0);  // the height
+  return run_.take_behind(std::move(head));
+}
+
 std::string fresh_root(std::span<const Entry> elements, const TreeLimits& limits) {
-  RootHeader header{.page_bytes = static_cast<uint32_t>(limits.page_bytes),
-                    .buffer_bytes = static_cast<uint32_t>(limits.buffer_bytes)};
-  for (const Entry& element : elements) {
-    header.key_bytes += element.key.size();
-    header.value_bytes += element.value.size();
-  }
-  std::string root = begin_root(header, {});
-  append_node(root, 0, {}, elements);
-  return root;
+  size_t bytes = 0;
+  for (const Entry& element : elements) bytes += element.key.size() + element.value.size();
+  RootWriter root(elements.size(), bytes, limits);
+  for (const Entry& element : elements) root.add(element.key, element.value);
+  return root.take();
 }
 
 Status walk(std::string_view key, std::string_view root, PageSource& pages, bool first_half,
@@ -251,14 +292,14 @@ size_t OrderedMap::rank(std::string_view key) {
 }
 
 std::vector<Entry> OrderedMap::range(size_t begin, size_t end, uint64_t& bytes_left) {
-  assert(begin <= end && end <= size());
-  if (begin == end || !knows_ranks_) return {};
   RangeReader reader(*this, bytes_left);
-  reader.read(root_.node, {}, begin, end, false);
-  if (!reader.is_complete || reads_too_much_) return {};
-  is_damaged_ |= reader.found.size() != end - begin;
-  if (is_damaged_) return {};
+  if (!reader.read_all(begin, end)) return {};
   return std::move(reader.found);
+}
+
+void OrderedMap::visit(size_t begin, size_t end, bool is_reversed, uint64_t& bytes_left,
+                       const Visitor& visitor) {
+  RangeReader(*this, bytes_left, &visitor, is_reversed).read_all(begin, end);
 }
 
 void OrderedMap::insert(std::string_view key, std::string_view value) {

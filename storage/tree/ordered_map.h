@@ -17,7 +17,20 @@
 
 namespace torc::storage::tree {
 
-// A root without pages. REQUIRES: the elements are in the order of their keys.
+// Makes a root without pages. It takes the elements in the order of their keys.
+class RootWriter {
+ public:
+  // With room for so many elements, whose keys and values have so many bytes together.
+  RootWriter(size_t elements, size_t bytes, const TreeLimits& limits);
+
+  void add(std::string_view key, std::string_view value);
+  std::string take();
+
+ private:
+  RootHeader header_;
+  RunWriter run_;
+};
+
 std::string fresh_root(std::span<const Entry> elements, const TreeLimits& limits);
 
 // Hands out the elements of a root in order, up to 1,024 or some 4 MiB at once; with `first_half`
@@ -29,6 +42,7 @@ Status walk(std::string_view key, std::string_view root, PageSource& pages, bool
 class OrderedMap {
  public:
   enum class Fault { kNone, kLacksPages, kReadsTooMuch, kDamaged };
+  using Visitor = std::function<void(const Entry&)>;
 
   // All must outlive the map. Views that it returns point into the root and the pages, and outlive
   // it. Without `pages` every page is lacking.
@@ -56,6 +70,9 @@ class OrderedMap {
   // The elements from rank `begin` up to, and without, `end`: all or none. The bytes of their pages
   // are taken from `bytes_left` before these are asked for. REQUIRES: begin <= end <= size()
   std::vector<Entry> range(size_t begin, size_t end, uint64_t& bytes_left);
+  // The same one by one, so that they need no memory. With a fault it may have visited some.
+  void visit(size_t begin, size_t end, bool is_reversed, uint64_t& bytes_left,
+             const Visitor& visitor);
 
   // They read no page, so the caller tells what the key holds after the changes so far.
   void insert(std::string_view key, std::string_view value);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <cstring>
+#include <utility>
 
 #include "storage/fixed_bytes.h"
 #include "storage/varint.h"
@@ -121,11 +122,21 @@ void RunWriter::add(const SortedRun& run, size_t begin, size_t end) {
 }
 
 void RunWriter::append_to(std::string& out) const {
+  append_slots(out, entries_.size());
+  out.append(entries_);
+}
+
+std::string RunWriter::take_behind(std::string head) {
+  append_slots(head, 0);
+  return std::move(entries_.insert(0, head));
+}
+
+void RunWriter::append_slots(std::string& out, size_t more) const {
   const size_t size = slots_.size() / 2;
   const uint64_t bound = std::max<uint64_t>(entries_.size(), size * largest_count_);
   const uint8_t width = bound <= INT16_MAX ? 2 : bound <= INT32_MAX ? 4 : 8;
   const size_t slots_at = out.size() + sizeof width + sizeof(uint32_t);
-  out.reserve(slots_at + width * slots_.size() + entries_.size());
+  out.reserve(slots_at + width * slots_.size() + more);
   append_fixed(out, width);
   append_fixed(out, static_cast<uint32_t>(size));
   out.resize(slots_at + width * slots_.size());
@@ -133,7 +144,6 @@ void RunWriter::append_to(std::string& out) const {
                      : width == 4 ? store_slots<int32_t>
                                   : store_slots<int64_t>;
   store(slots_, out.data() + slots_at);
-  out.append(entries_);
 }
 
 void append_run(std::string& out, std::span<const Entry> entries) {

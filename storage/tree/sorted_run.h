@@ -96,8 +96,12 @@ class RunWriter {
   // Copies them without a look at each. REQUIRES: they are elements or changes.
   void add(const SortedRun& run, size_t begin, size_t end);
   void append_to(std::string& out) const;
+  // `head` and then the run. If `bytes` has had room for all, the entries are not copied.
+  std::string take_behind(std::string head);
 
  private:
+  // All that stands before the entries. `out` gets room for `more` bytes behind that.
+  void append_slots(std::string& out, size_t more) const;
   uint64_t sum() const { return slots_.empty() ? 0 : slots_.back(); }
 
   std::vector<uint64_t> slots_;

@@ -39,6 +39,13 @@ void Call::limit_work() {
   if (keyspace.work - work_before_ > kAllWorkMax) refuse(kTooMuchWork);
 }
 
+bool Call::may_hold(size_t elements) {
+  constexpr size_t kHeldElementsMax = 2'000'000;
+  if (elements > kHeldElementsMax)
+    refuse("TOOBIG the command would combine, sort, move or store more than 2 million elements");
+  return !failed();
+}
+
 void Call::cut_short() {
   if (failed()) return;
   keyspace.is_cut_short = true;
@@ -98,10 +105,17 @@ std::string_view Call::value(size_t i, ValueType type) {
 
 void Call::store(size_t i, ValueType type, CollectionWriter collection) {
   constexpr uint64_t kWorkToConvertElement = 40;
+  // They are in memory three times: in their source, as a root, and as its pages.
+  constexpr size_t kMadeBytesMax = 128 << 20;
   if (is_void()) return;
   if (collection.empty()) return put(i, {});
   std::optional<std::string> bytes = collection.take();
   if (!storage::tree::stays_flat(type, *bytes, keyspace.limits)) {
+    if (const size_t bytes_max = kMadeBytesMax / (type == ValueType::kSortedSet ? 2 : 1);
+        bytes->size() > bytes_max) {
+      return fail("TOOBIG the command would store a new " + std::string(storage::name_of(type)) +
+                  " of more than " + std::to_string(bytes_max >> 20) + " MiB");
+    }
     if (!spend(kWorkToConvertElement * storage::count_elements(*bytes))) return;
     bytes = storage::tree::root_of(type, *bytes, keyspace.limits);
     if (!bytes) return fail(kDamagedCollection);
@@ -151,7 +165,8 @@ void Call::expect_listing(uint64_t bytes_min, uint64_t likely_bytes) {
   const size_t bytes = std::min(likely_bytes, keyspace.room);
   if (keyspace.returned_bytes_max == 0 ||
       keyspace.answer_bytes() + keyspace.withheld_bytes + bytes <= keyspace.returned_bytes_max) {
-    return out_.reserve(bytes);
+    // What stays untouched costs nothing, and to grow would copy all.
+    return out_.reserve(bytes + bytes / 8);
   }
   keyspace.withheld_bytes += bytes;
   fail("BUSY the answer waits for room");

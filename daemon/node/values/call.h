@@ -70,6 +70,8 @@ class Call {
   // Fails if the command has done all the work that it may.
   void limit_work();
   void cut_short();
+  // Before so many elements are in memory at once, other than as a reply. Refuses too many.
+  bool may_hold(size_t elements);
   uint64_t range_bytes_left = kRangeBytesMax;
 
   // ---- Words, by their number; 0 is the command

@@ -85,6 +85,13 @@ void ReplyWriter::bulk_from(std::string& bytes, size_t offset) {
   out_.swap(bytes);
 }
 
+void ReplyWriter::raw_from(std::string& bytes) {
+  if (bytes.size() < kTakenBytesMin) return raw(bytes);
+  std::string taken = std::move(bytes);
+  if (out_.size() + taken.size() > taken.capacity()) return raw(taken);
+  out_ = std::move(taken.insert(0, out_));
+}
+
 void ReplyWriter::real(double value) {
   if (protocol_ == Protocol::kResp2) return bulk(storage::score_text(value));
   out_.push_back(',');

@@ -42,6 +42,8 @@ class ReplyWriter {
   void push(size_t size);
   // Text that is RESP already.
   void raw(std::string_view bytes) { out_.append(bytes); }
+  // The same, but a large text is not kept twice: `bytes` is left with anything.
+  void raw_from(std::string& bytes);
   // Followed by `size` pairs of replies.
   void map(size_t size);
   // Text for people to read.

@@ -92,6 +92,11 @@ void check_reads(Tree& tree, const std::string& key, size_t count) {
   REQUIRE(map.rank(key) == rank);
   count = std::min(count, map.size() - rank);
   REQUIRE((tree.read(tree.root, rank, rank + count) == Model(at, std::next(at, count))));
+  uint64_t bytes_left = UINT64_MAX;
+  auto last = std::next(at, count);
+  map.visit(rank, rank + count, true, bytes_left,
+            [&](const Entry& entry) { REQUIRE(entry.key == (--last)->first); });
+  REQUIRE((last == at));
 }
 
 void grow_and_shrink(const TreeLimits& limits, uint64_t seed, size_t keys, size_t value_bytes) {
@@ -175,6 +180,36 @@ TEST_CASE("tree: a queue keeps few pages, deletes next to none, and gives its sp
     CHECK(tree.store.pages.size() < 50);
     tree.checked_checkpoint();
   }
+}
+
+TEST_CASE("tree: a queue that has passed 10 million elements costs what a new one does") {
+  constexpr uint64_t kLength = 10'000;
+  Tree tree({});
+  uint64_t pushed = 0;
+  // Returns the bytes of pages that it writes.
+  const auto pass = [&](uint64_t count, uint64_t at_once) {
+    const size_t before = tree.store.written_bytes;
+    for (const uint64_t end = pushed + count; pushed < end;) {
+      tree.change([&](OrderedMap& map) {
+        for (uint64_t i = 0; i < at_once; ++i, ++pushed) {
+          map.insert(key_of(pushed), "job");
+          if (pushed >= kLength) map.erase(key_of(pushed - kLength), "job");
+        }
+      });
+      tree.store.settle("k", tree.root);
+    }
+    return tree.store.written_bytes - before;
+  };
+  pass(kLength, 10);
+  const size_t written = pass(3 * kLength, 10);
+  const size_t height = tree.height();
+  const size_t bytes = tree.store.bytes();
+  pass(10'000'000, 2000);
+  pass(kLength, 10);
+  CHECK(pass(3 * kLength, 10) < written * 5 / 4);
+  CHECK(tree.height() <= height);
+  CHECK(tree.store.bytes() < bytes * 3 / 2);
+  CHECK(OrderedMap("k", tree.root, &tree.store).rank(key_of(pushed)) == kLength);
 }
 
 TEST_CASE("tree: a large element has a page of its own, which is written once") {

@@ -41,7 +41,27 @@ Elements Dictionary::elements_of(std::span<const Entry> found) const {
 }
 
 Elements Dictionary::elements() {
-  return map_ ? elements_of(entries(all())) : flat();
+  if (!map_) return flat();
+  if (!call_.may_hold(size())) return {};
+  Elements result;
+  result.reserve(stride() * size());
+  for_each([&](std::string_view name, std::string_view value) {
+    result.push_back(name);
+    if (is_hash()) result.push_back(value);
+  });
+  if (call_.is_void()) result.clear();
+  return result;
+}
+
+void Dictionary::for_each(const std::function<void(std::string_view, std::string_view)>& visitor) {
+  if (map_) {
+    return visit_entries(all(), [&](const Entry& entry) {
+      visitor(storage::tree::name_in(type_, entry.key), entry.value);
+    });
+  }
+  const Elements& held = flat();
+  for (size_t i = 0; i < held.size(); i += stride())
+    visitor(held[i], is_hash() ? held[i + 1] : std::string_view());
 }
 
 Elements Dictionary::elements_at(std::span<const size_t> places) {

@@ -2,6 +2,7 @@
 // field is followed by its value. Pure.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -17,6 +18,8 @@ class Dictionary : public StoredCollection {
   // The value of a field; an empty one for a member.
   std::optional<std::string_view> find(std::string_view name);
   Elements elements();
+  // With each name and its value.
+  void for_each(const std::function<void(std::string_view, std::string_view)>& visitor);
   Elements elements_at(std::span<const size_t> places);
   // Answers a step of HSCAN or SSCAN. A flat one is answered at once, as Redis does.
   void scan(const ScanOptions& options);

@@ -31,12 +31,14 @@ void hget(Call& call) {
 
 void hgetall(Call& call) {
   Dictionary hash(call, 1, kHash);
-  const bool wants_both = call.is(0, "HGETALL");
-  hash.expect_reply(hash.all(), wants_both);
-  const Elements elements = hash.elements();
-  wants_both ? call.reply.map(elements.size() / 2) : call.reply.array(elements.size() / 2);
-  for (size_t i = call.is(0, "HVALS") ? 1 : 0; i < elements.size(); i += wants_both ? 1 : 2)
-    call.show(elements[i]);
+  const bool wants_fields = !call.is(0, "HVALS");
+  const bool wants_values = !call.is(0, "HKEYS");
+  hash.expect_reply(hash.all(), wants_fields && wants_values);
+  wants_fields&& wants_values ? call.reply.map(hash.size()) : call.reply.array(hash.size());
+  hash.for_each([&](std::string_view field, std::string_view value) {
+    if (wants_fields) call.show(field);
+    if (wants_values) call.show(value);
+  });
 }
 
 void hdel(Call& call) {

@@ -14,6 +14,13 @@ std::span<const std::string_view> List::elements(Range range) {
   return read_;
 }
 
+void List::for_each(Range range, const std::function<void(std::string_view)>& visitor,
+                    bool from_right) {
+  if (map_) return visit_entries(range, [&](const Entry& one) { visitor(one.value); }, from_right);
+  const auto held = flat(range);
+  for (size_t i = 0; i < held.size(); ++i) visitor(held[from_right ? held.size() - 1 - i : i]);
+}
+
 Elements List::all_elements() {
   const auto every = elements(all());
   return {every.begin(), every.end()};
@@ -27,14 +34,16 @@ std::vector<size_t> List::find(std::string_view element, const Search& search) {
   for (size_t seen = 0; seen < end && !call_.is_void(); seen += part, part *= 8) {
     part = std::min(part, end - seen);
     const size_t begin = search.from_right ? size() - seen - part : seen;
-    const auto read = elements({begin, begin + part});
-    for (size_t i = 0; i < read.size(); ++i) {
-      const size_t at = search.from_right ? read.size() - 1 - i : i;
-      if (read[at] != element) continue;
-      places.push_back(begin + at);
-      if (places.size() == search.matches_max) return places;
-    }
+    size_t met = seen;
+    const auto compare = [&](std::string_view other) {
+      if (other == element && places.size() < search.matches_max)
+        places.push_back(search.from_right ? size() - 1 - met : met);
+      ++met;
+    };
+    for_each({begin, begin + part}, compare, search.from_right);
+    if (places.size() == search.matches_max) break;
   }
+  if (call_.is_void()) places.clear();
   return places;
 }
 
@@ -117,10 +126,13 @@ void List::keep_only(Range range) {
 
 void List::remove(std::span<const size_t> places) {
   if (map_ && !prefers_rebuild(places.size())) {
-    const auto around = entries({places.front(), places.back() + 1});
-    if (around.empty()) return;
-    for (const size_t place : places)
-      map_->erase(around[place - places.front()].key, around[place - places.front()].value);
+    auto next = places.begin();
+    size_t at = *next;
+    visit_entries({at, places.back() + 1}, [&](const Entry& entry) {
+      if (next == places.end() || at++ != *next) return;
+      map_->erase(entry.key, entry.value);
+      ++next;
+    });
     return store_changes();
   }
   const auto held = elements(all());

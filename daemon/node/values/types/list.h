@@ -2,6 +2,7 @@
 // not go through the elements. Pure.
 #pragma once
 
+#include <functional>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -22,6 +23,8 @@ class List : public StoredCollection {
 
   // They last until the next call.
   std::span<const std::string_view> elements(Range range);
+  void for_each(Range range, const std::function<void(std::string_view)>& visitor,
+                bool from_right = false);
   // Its places, in the order in which they are met.
   std::vector<size_t> find(std::string_view element, const Search& search);
 

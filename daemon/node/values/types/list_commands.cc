@@ -154,7 +154,7 @@ void lrange(Call& call) {
   const Range range = range_of(first, last, list.size());
   list.expect_reply(range);
   call.reply.array(range.size());
-  for (const std::string_view element : list.elements(range)) call.show(element);
+  list.for_each(range, [&](std::string_view element) { call.show(element); });
 }
 
 void ltrim(Call& call) {

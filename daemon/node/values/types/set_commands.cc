@@ -59,6 +59,7 @@ Elements combined_keys(Call& call, SetOperation operation, Range words) {
       });
     } else {
       result = combined(operation, result, ordered_members(call, set));
+      if (!call.may_hold(result.size())) return {};
     }
   }
   return result;
@@ -92,7 +93,8 @@ void sismember(Call& call) {
 void smembers(Call& call) {
   Dictionary set(call, 1, kSet);
   set.expect_reply(set.all());
-  answer_set(call, set.elements());
+  call.reply.set(set.size());
+  set.for_each([&](std::string_view member, std::string_view) { call.show(member); });
 }
 
 void srandmember(Call& call) {
@@ -154,6 +156,7 @@ void combine_sets(Call& call) {
   }
   const Elements result = combined_keys(call, operation, {stores ? 2u : 1u, call.size()});
   if (!stores) return answer_set(call, result);
+  if (call.is_void()) return;
   CollectionWriter members;
   members.add(result);
   call.show_count(result.size());

@@ -149,6 +149,7 @@ void sort(Call& call) {
   const size_t count = std::min(static_cast<size_t>(options.count), elements.size() - begin);
   if (options.gets.empty()) options.gets.emplace_back("#");
   const size_t results = count * options.gets.size();
+  if (stores && !call.may_hold(results)) return;
   stores ? call.show_count(results) : call.reply.array(results);
   CollectionWriter stored;
   uint64_t stored_bytes = 0;

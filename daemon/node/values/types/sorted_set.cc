@@ -73,6 +73,17 @@ Members SortedSet::members(Range range) {
   return {held.begin() + range.begin, held.begin() + range.end};
 }
 
+void SortedSet::for_each(Range range, const std::function<void(const ScoredMember&)>& visitor,
+                         bool is_reversed) {
+  if (map_) {
+    const auto visit = [&](const Entry& entry) { visitor(tree::member_in(entry.key)); };
+    return visit_entries({size() + range.begin, size() + range.end}, visit, is_reversed);
+  }
+  const Members& held = flat_members();
+  for (size_t i = 0; i < range.size() && range.end <= held.size(); ++i)
+    visitor(held[is_reversed ? range.end - 1 - i : range.begin + i]);
+}
+
 Members SortedSet::members_at(std::span<const size_t> places) {
   if (map_) return members_of(entries_at(places, size()));
   const Members& held = flat_members();
@@ -157,13 +168,15 @@ CollectionWriter encoded(std::span<const ScoredMember> members) {
   return collection;
 }
 
+void show_member(Call& call, const ScoredMember& member, bool with_score) {
+  begin_pair(call, with_score);
+  call.show(member.name);
+  if (with_score) call.show(member.score);
+}
+
 void answer_members(Call& call, std::span<const ScoredMember> members, bool with_scores) {
   begin_pairs(call, members.size(), with_scores);
-  for (const ScoredMember& member : members) {
-    begin_pair(call, with_scores);
-    call.show(member.name);
-    if (with_scores) call.show(member.score);
-  }
+  for (const ScoredMember& member : members) show_member(call, member, with_scores);
 }
 
 }  // namespace torc::node::commands

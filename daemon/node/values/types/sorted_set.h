@@ -2,6 +2,7 @@
 // Pure.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -35,6 +36,8 @@ class SortedSet : public StoredCollection {
   // something only if all have one score.
   size_t count_before_name(std::string_view name);
   Members members(Range range);
+  void for_each(Range range, const std::function<void(const ScoredMember&)>& visitor,
+                bool is_reversed = false);
   Members members_at(std::span<const size_t> places);
   // Answers a step of ZSCAN.
   void scan(const ScanOptions& options);
@@ -56,6 +59,8 @@ class SortedSet : public StoredCollection {
 
 void sort_members(Call& call, std::span<ScoredMember> members);
 CollectionWriter encoded(std::span<const ScoredMember> members);
+// Of a reply that begin_pairs() has begun.
+void show_member(Call& call, const ScoredMember& member, bool with_score);
 void answer_members(Call& call, std::span<const ScoredMember> members, bool with_scores);
 
 }  // namespace torc::node::commands

@@ -93,7 +93,7 @@ struct Combination {
 
   // All, or of a large source only those that are `wanted`. The members of a set have the score 1.
   static Members members_in(Call& call, const Source& source, const Elements* wanted) {
-    constexpr size_t kWorkOfMember = 40;  // for its place in a map; this bounds the memory, too
+    constexpr size_t kWorkOfMember = 40;  // for its place in a map
     Members members;
     if (type_at(call, source.word) == ValueType::kSet) {
       Dictionary set(call, source.word, ValueType::kSet);
@@ -160,6 +160,7 @@ struct Combination {
           found[*at] = {joined(found[*at].first, is_union ? or_zero(score) : score),
                         found[*at].second + 1};
         } else if (adds) {
+          if (!call.may_hold(names.size() + 1)) return {};
           names.push_back(member.name);
           found.emplace_back(or_zero(score), 1);
         }

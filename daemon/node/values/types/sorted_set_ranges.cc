@@ -133,14 +133,18 @@ void zrange(Call& call) {
   const size_t skipped = std::min(static_cast<size_t>(options.offset), range.size());
   const size_t count = std::min(static_cast<size_t>(options.count), range.size() - skipped);
   const size_t begin = options.is_reversed ? range.end - skipped - count : range.begin + skipped;
-  if (!stores) selection.set.expect_reply({begin, begin + count});
-  Members chosen = selection.set.members({begin, begin + count});
+  const Range chosen{begin, begin + count};
   if (stores) {
+    if (!call.may_hold(count)) return;
+    CollectionWriter stored;
+    selection.set.for_each(chosen, [&](const ScoredMember& m) { stored.add(m.score, m.name); });
     call.show_count(count);
-    return call.replace(1, kSortedSet, encoded(chosen));
+    return call.replace(1, kSortedSet, std::move(stored));
   }
-  if (options.is_reversed) std::ranges::reverse(chosen);
-  answer_members(call, chosen, options.with_scores);
+  selection.set.expect_reply(chosen);
+  begin_pairs(call, count, options.with_scores);
+  const auto show = [&](const ScoredMember& m) { show_member(call, m, options.with_scores); };
+  selection.set.for_each(chosen, show, options.is_reversed);
 }
 
 }  // namespace torc::node::commands

@@ -104,22 +104,38 @@ size_t StoredCollection::rank_of_key(std::string_view key) {
   return rank;
 }
 
-std::span<const tree::Entry> StoredCollection::entries(Range ranks) {
+template <typename Read>
+void StoredCollection::read_range(size_t count, const Read& read) {
   constexpr uint64_t kWorkPerEntry = 10;
-  if (ranks.size() == 0 || !map_->knows_ranks()) return {};
-  if (ranks == last_ranks_) return last_entries_;
-  call_.keyspace.work += kWorkPerEntry * std::min<uint64_t>(ranks.size(), kAllWorkMax);
-  if (!spend_descent()) return {};
+  call_.keyspace.work += kWorkPerEntry * std::min<uint64_t>(count, kAllWorkMax);
+  if (!spend_descent()) return;
   const uint64_t allowed =
       std::min(call_.range_bytes_left,
                call_.keyspace.is_hurried ? kQuickWorkMax * kBytesPerWork : UINT64_MAX);
   uint64_t left = allowed;
-  last_ranks_ = ranks;
-  last_entries_ = map_->range(ranks.begin, ranks.end, left);
+  read(left);
   call_.range_bytes_left -= allowed - left;
   call_.keyspace.work += (allowed - left) / kBytesPerWork;
   report_fault();
+}
+
+std::span<const tree::Entry> StoredCollection::entries(Range ranks) {
+  if (ranks.size() == 0 || !map_->knows_ranks()) return {};
+  if (ranks == last_ranks_) return last_entries_;
+  if (!call_.may_hold(ranks.size())) return {};
+  last_ranks_ = ranks;
+  last_entries_.clear();
+  read_range(ranks.size(),
+             [&](uint64_t& left) { last_entries_ = map_->range(ranks.begin, ranks.end, left); });
   return last_entries_;
+}
+
+void StoredCollection::visit_entries(Range ranks, const tree::OrderedMap::Visitor& visitor,
+                                     bool is_reversed) {
+  if (ranks.size() == 0 || !map_->knows_ranks()) return;
+  read_range(ranks.size(), [&](uint64_t& left) {
+    map_->visit(ranks.begin, ranks.end, is_reversed, left, visitor);
+  });
 }
 
 std::vector<tree::Entry> StoredCollection::entries_at(std::span<const size_t> places,

@@ -3,6 +3,7 @@
 // ends the object's use and all views into the key's value. Pure.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -54,6 +55,9 @@ class StoredCollection {
   size_t rank_of_key(std::string_view key);
   // By their ranks in the map. They last until the next call.
   std::span<const Entry> entries(Range ranks);
+  // The same for any number of them. If the call is void afterwards, it may have visited only some.
+  void visit_entries(Range ranks, const storage::tree::OrderedMap::Visitor& visitor,
+                     bool is_reversed = false);
   // Those at these places behind the rank `first`.
   std::vector<Entry> entries_at(std::span<const size_t> places, size_t first = 0);
   // About so many names, from the cursor on.
@@ -73,6 +77,9 @@ class StoredCollection {
   // Passes the map's fault on to the call.
   void report_fault();
   bool spend_descent();
+  // Calls `read` with the bytes of pages that it may go through, unless the call fails before.
+  template <typename Read>
+  void read_range(size_t count, const Read& read);
 
   size_t size_ = 0;
   Range last_ranks_;  // a command often shows the elements that it removes

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "daemon/node/values/steps.h"
+#include "storage/tree/layout.h"
 #include "tests/sim/calls.h"
 #include "tests/storage/tree/page_store.h"
 
@@ -316,6 +317,45 @@ TEST_CASE("large collections: what is beyond a limit is refused at once, and cha
   all.resize(100, "s1");
   CHECK(database.run(all) == "TOOBIG the command would go through more than 256 MiB of elements");
   CHECK(database.runs == 1);
+}
+
+TEST_CASE("large collections: any number of elements are listed, but 2 million are combined") {
+  constexpr size_t kCount = 2'000'001;
+  storage::CollectionWriter flat;
+  for (size_t i = 0; i < kCount; ++i) flat.add(i + 1 < kCount ? "" : "last");
+  Database database({});
+  *std::ranges::find(database.keys, "l1", &Key::name) = {
+      .name = "l1",
+      .state = {storage::tree::root_of(ValueType::kList, flat.take(), {}), 0, ValueType::kList}};
+  database.settle();
+  CHECK(database.run({"LRANGE", "l1", "0", "-1"}).ends_with("$0\r\n\r\n$4\r\nlast\r\n"));
+  CHECK(database.run({"LPOS", "l1", "last"}) == ":2000000\r\n");
+  database.forget_pages();
+  CHECK(database.run({"SORT", "l1", "ALPHA"}).ends_with("more than 2 million elements"));
+  CHECK(database.store.wished.empty());
+}
+
+TEST_CASE("large collections: a command stores no new sorted set of more than 64 MiB") {
+  Database database({});
+  for (char fill = 'a'; fill < 'a' + 22; ++fill) {
+    database.run({"SADD", "s1", std::string(3 << 20, fill)});
+    database.settle();
+  }
+  CHECK(database.run({"ZUNIONSTORE", "z1", "1", "s1"}) ==
+        "TOOBIG the command would store a new zset of more than 64 MiB");
+  CHECK(database.run({"SUNIONSTORE", "s2", "s1"}) == ":22\r\n");
+}
+
+TEST_CASE("large collections: to end one reads no page") {
+  for (const Words& end : {Words{"DEL", "l1"}, {"SET", "l1", "v"}, {"PEXPIRE", "l1", "-1"}}) {
+    Database database({});
+    database.fill({"RPUSH", "l1"}, 30'000);
+    database.forget_pages();
+    database.run(end);
+    CHECK(database.runs == 1);
+    CHECK(database.work < 1000);
+    CHECK(database.ask({"TYPE", "l1"}) != Words{"list"});
+  }
 }
 
 TEST_CASE("large collections: a long reply asks its client for room before a page is read") {
