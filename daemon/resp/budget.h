@@ -11,12 +11,13 @@ namespace torc::resp {
 
 // Of a whole daemon.
 struct BudgetLimits {
-  size_t command_bytes = 64 << 20;  // large commands and transactions, until they are answered
-  size_t answer_bytes = 64 << 20;   // large values, until they are sent
-  size_t report_bytes = 8 << 20;    // answers about the cluster, likewise
-  size_t scan_bytes = 8 << 20;      // of SCAN and KEYS, likewise
-  size_t running_max = 8192;        // requests, each of which may bring a small answer
-  size_t buffer_bytes = 512 << 20;  // all that has no permit
+  size_t command_bytes = 64 << 20;   // large commands and transactions, until they are answered
+  size_t answer_bytes = 64 << 20;    // large values, until they are sent
+  size_t listing_bytes = 256 << 20;  // elements of large collections, likewise
+  size_t report_bytes = 8 << 20;     // answers about the cluster, likewise
+  size_t scan_bytes = 8 << 20;       // of SCAN and KEYS, likewise
+  size_t running_max = 8192;         // requests, each of which may bring a small answer
+  size_t buffer_bytes = 512 << 20;   // all that has no permit
 };
 
 class Budget {
@@ -25,6 +26,8 @@ class Budget {
   // or an ordinary value does not wait behind megabytes.
   static constexpr size_t kMediumBytesMax = 128 << 10;
   static constexpr size_t kMediumLimit = 8 << 20;
+  // Only a listing of a large collection is larger, and no value waits while one is being read.
+  static constexpr size_t kValuesBytesMax = 20 << 20;
 
   // It is one of so many equal shares.
   explicit Budget(const BudgetLimits& limits = {}, size_t shares = 1)
@@ -32,6 +35,7 @@ class Budget {
         reports(limits.report_bytes / shares),
         scans(limits.scan_bytes / shares),
         answers(limits.answer_bytes / shares),
+        listings(limits.listing_bytes / shares),
         medium_commands(kMediumLimit / shares),
         medium_answers(kMediumLimit / shares),
         running_max_(limits.running_max / shares),
@@ -42,6 +46,7 @@ class Budget {
   node::Semaphore reports;
   node::Semaphore scans;
   node::Semaphore answers;
+  node::Semaphore listings;
   node::Semaphore medium_commands;
   node::Semaphore medium_answers;
 
@@ -49,6 +54,7 @@ class Budget {
     return bytes <= kMediumBytesMax ? medium_commands : commands;
   }
   node::Semaphore& for_answer(size_t bytes) {
+    if (bytes > kValuesBytesMax) return listings;
     return bytes <= kMediumBytesMax ? medium_answers : answers;
   }
 
@@ -62,7 +68,7 @@ class Budget {
   // As node::Semaphore::grant().
   void grant() {
     for (node::Semaphore* const one :
-         {&answers, &medium_answers, &scans, &reports, &commands, &medium_commands})
+         {&answers, &listings, &medium_answers, &scans, &reports, &commands, &medium_commands})
       one->grant();
   }
 

@@ -87,6 +87,7 @@ class Pipeline {
 
   // As in Session.
   void on_output_taken(bool is_sending);
+  void on_output_freed(size_t held_bytes);
   void on_reply(node::RequestId id, node::Reply&& reply);
   // In place of on_reply(): the request has come to nothing, and its keys come again.
   void skip(node::RequestId id);

@@ -59,6 +59,16 @@ void Pipeline::on_output_taken(bool is_sending) {
   start();
 }
 
+void Pipeline::on_output_freed(size_t held_bytes) {
+  for (size_t i = sending_permits_; i-- > 0;) {
+    node::Permit& permit = output_permits_[i];
+    const size_t kept = std::min(permit.bytes(), held_bytes);
+    held_bytes -= kept;
+    output_permit_bytes_ -= permit.bytes() - kept;
+    if (kept < permit.bytes()) permit.resize(kept);
+  }
+}
+
 void Pipeline::check_output() {
   // The reply of a whole collection can be larger than the limit, and has a permit.
   if (answer_bytes() > limits_.output_bytes_max + permitted_answer_bytes()) overflow();

@@ -60,18 +60,18 @@ bool existed(const node::Reply& reply) {
   return as<node::PutReply>(reply).existed;
 }
 
-void render_step(Rendering rendering, const pb::StepOutcome& step, ReplyWriter& writer) {
+void render_step(Rendering rendering, pb::StepOutcome& step, ReplyWriter& writer) {
   if (!step.error().empty()) return writer.error(step.error());
   if (rendering == Rendering::kKept) return step.is_done() ? writer.simple("OK") : writer.null();
-  writer.raw(step.value());
+  writer.raw_from(*step.mutable_value());
 }
 
 }  // namespace
 
 void render(Rendering rendering, node::Reply& reply, ReplyWriter writer) {
   if (const auto* error = std::get_if<node::ErrorReply>(&reply)) return writer.error(*error);
-  if (const auto* atomic = std::get_if<node::AtomicReply>(&reply))
-    return render_step(rendering, atomic->outcome.steps(0), writer);
+  if (auto* const atomic = std::get_if<node::AtomicReply>(&reply))
+    return render_step(rendering, *atomic->outcome.mutable_steps(0), writer);
   switch (rendering) {
     case Rendering::kReply: {
       const auto* const subscribed = std::get_if<node::SubscribeReply>(&reply);
@@ -172,12 +172,12 @@ void render_transaction(const std::vector<QueuedAnswer>& answers, node::Reply& r
       writer.raw(answer.text);
       continue;
     }
-    const pb::StepOutcome& first = atomic.outcome.steps(step++);
+    pb::StepOutcome& first = *atomic.outcome.mutable_steps(step++);
     const bool is_pair = answer.rendering == Rendering::kValueAndExpiry;
     if (is_pair && first.error().empty()) {
       writer.array(2);
       writer.raw(first.value());
-      render_step(answer.rendering, atomic.outcome.steps(step), writer);
+      render_step(answer.rendering, *atomic.outcome.mutable_steps(step), writer);
     } else {
       render_step(answer.rendering, first, writer);
     }

@@ -182,6 +182,7 @@ class Session::Impl {
 
   std::string& output() { return pipeline_.output(); }
   void on_output_taken(bool is_sending) { pipeline_.on_output_taken(is_sending); }
+  void on_output_freed(size_t held_bytes) { pipeline_.on_output_freed(held_bytes); }
   const MessageQueue& messages() const { return pipeline_.messages(); }
   std::string take_message_slice() { return pipeline_.take_message_slice(); }
   CommandNumber command_of(node::RequestId id) const { return pipeline_.command_of(id); }
@@ -470,6 +471,10 @@ std::string& Session::output() {
 
 void Session::on_output_taken(bool is_sending) {
   impl_->on_output_taken(is_sending);
+}
+
+void Session::on_output_freed(size_t held_bytes) {
+  impl_->on_output_freed(held_bytes);
 }
 
 bool Session::has_messages() const {

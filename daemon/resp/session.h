@@ -120,6 +120,8 @@ class Session {
   // is sent, and says so. `is_sending`: it still holds these.
   std::string& output();
   void on_output_taken(bool is_sending = false);
+  // Of what it is sending, the caller holds only so many bytes by now.
+  void on_output_freed(size_t held_bytes);
   // While this holds, the next bytes for the socket are not output(), but take_message_slice().
   // When that has emptied output(), the caller says so as above.
   bool has_messages() const;

@@ -12,7 +12,7 @@ constexpr size_t kMib = 1 << 20;
 constexpr size_t kTableBytes = kMib * 4 / 3;  // assumed for the filter and index of an open table
 // What one client may send before it reads, with room for the others.
 constexpr size_t kBufferBytes = 128 * kMib;
-constexpr size_t kThreadBytes = 256 * kMib;
+constexpr size_t kThreadBytes = 384 * kMib;
 constexpr size_t kFrameBytes = 48 * kMib;
 
 }  // namespace
@@ -26,7 +26,7 @@ size_t plan_memory(size_t bytes, EventLoopConfig& loop, storage::StoreMemory& st
   store.memtable_bytes = share(10);
   store.tables_max = std::min(share(12) / kTableBytes, store.tables_max);
 
-  // Each thread can take one command and one answer beyond its share.
+  // Each thread can take one command, one value and one listing beyond its share.
   loop.clients.threads =
       std::min(loop.clients.threads, static_cast<unsigned>(bytes / kThreadBytes));
   resp::BudgetLimits& clients = loop.clients.budget;
@@ -35,6 +35,7 @@ size_t plan_memory(size_t bytes, EventLoopConfig& loop, storage::StoreMemory& st
   // More of these would only make each large value slower.
   clients.command_bytes = std::min(clients.command_bytes, share(3));
   clients.answer_bytes = std::min(clients.answer_bytes, share(4));
+  clients.listing_bytes = std::min(clients.listing_bytes, share(14));
   loop.node.permit_bytes = std::min(loop.node.permit_bytes, share(2));
   loop.node.offered_bytes_max = std::min(loop.node.offered_bytes_max, share(13));
   loop.node.replica_bytes_max = share(4);

@@ -4,6 +4,8 @@
 #include <cassert>
 #include <memory>
 
+#include "daemon/shell/spent_bytes.h"
+
 namespace torc::shell {
 namespace {
 
@@ -50,6 +52,15 @@ bool SocketWriter::write(std::string& bytes) {
   return write_slice(std::move(request)) == 0;
 }
 
+void SocketWriter::free_written(Request& request) {
+  constexpr size_t kStepBytes = 1 << 20;
+  const size_t left = request.bytes.size() - request.written;
+  if (!on_freed_ || write_bytes_ - left < kStepBytes || !free_front(request.bytes, request.written))
+    return;
+  write_bytes_ = left;
+  on_freed_();
+}
+
 int SocketWriter::write_slice(std::unique_ptr<Request> request) {
   const uv_buf_t next = slice(request->bytes, request->written);
   bytes_under_way_ = request->bytes.size() - request->written;
@@ -63,6 +74,7 @@ int SocketWriter::write_slice(std::unique_ptr<Request> request) {
       writer.behind_since_ms_ =
           std::min(writer.behind_since_ms_ + writer.slice_bytes_ / kBytesPerMsMin,
                    uv_now(done->handle->loop));
+      writer.free_written(*ended);
       status = writer.write_slice(std::move(ended));
       if (status == 0) return;
     }

@@ -23,15 +23,20 @@ class SocketWriter {
   static constexpr size_t kBytesPerMsMin = 1000;
 
   // Writes up to `slice_bytes` in a turn. `on_done` is called when a delayed write has ended, with
-  // 0 or a libuv error; never from within write().
-  SocketWriter(uv_stream_t* stream, size_t slice_bytes, std::function<void(int)> on_done)
-      : stream_(stream), slice_bytes_(slice_bytes), on_done_(std::move(on_done)) {}
+  // 0 or a libuv error; never from within write(). With `on_freed`, a very long write gives its
+  // memory back as it goes, and calls that each time.
+  SocketWriter(uv_stream_t* stream, size_t slice_bytes, std::function<void(int)> on_done,
+               std::function<void()> on_freed = {})
+      : stream_(stream),
+        slice_bytes_(slice_bytes),
+        on_done_(std::move(on_done)),
+        on_freed_(std::move(on_freed)) {}
   SocketWriter(const SocketWriter&) = delete;
   SocketWriter& operator=(const SocketWriter&) = delete;
 
   bool busy() const { return bytes_under_way_ > 0; }
   size_t bytes_under_way() const { return bytes_under_way_; }
-  // All of a write stays in memory until its last byte is sent.
+  // But for what was freed, all of a write stays in memory until its last byte is sent.
   size_t held_bytes() const { return busy() ? write_bytes_ : 0; }
   // The loop's time since which the receiver has held up the write; each slice that it takes makes
   // up for its share of kBytesPerMsMin. 0: no write is under way.
@@ -45,14 +50,16 @@ class SocketWriter {
 
   // The next slice; 0 or a libuv error.
   int write_slice(std::unique_ptr<Request> request);
+  void free_written(Request& request);
 
   uv_buf_t slice(std::string& bytes, size_t begin) const;
 
   uv_stream_t* stream_;
   const size_t slice_bytes_;
   std::function<void(int)> on_done_;
+  std::function<void()> on_freed_;
   size_t bytes_under_way_ = 0;
-  size_t write_bytes_ = 0;  // of the last delayed write
+  size_t write_bytes_ = 0;  // of the last delayed write, without those that were freed
   uint64_t behind_since_ms_ = 0;
 };
 

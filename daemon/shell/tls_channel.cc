@@ -6,6 +6,8 @@
 #include <array>
 #include <new>
 
+#include "daemon/shell/spent_bytes.h"
+
 namespace torc::shell {
 namespace {
 
@@ -139,8 +141,14 @@ void TlsChannel::write_waiting() {
     SSL_key_update(ssl_.get(), SSL_KEY_UPDATE_NOT_REQUESTED);
     records_ = records;
   }
-  size_t written = 0;
-  SSL_write_ex(ssl_.get(), waiting_.data(), waiting_.size(), &written);  // the wire takes all
+  constexpr size_t kPartBytes = 256 * kRecordBytes;
+  for (size_t done = 0; done < waiting_.size();) {
+    const size_t part = std::min(kPartBytes, waiting_.size() - done);
+    size_t written = 0;
+    SSL_write_ex(ssl_.get(), waiting_.data() + done, part, &written);  // the wire takes all
+    done += part;
+    free_front(waiting_, done);
+  }
   waiting_.clear();
   if (waiting_.capacity() > kKeptBytesMax) std::string().swap(waiting_);
 }

@@ -65,11 +65,16 @@ ClientConnection::ClientConnection(UvHandle<uv_tcp_t> socket, uint32_t id,
       tls_(std::move(tls)),
       socket_(std::move(socket)),
       remote_(remote_address(socket_.get())),
-      writer_(as_stream(socket_.get()), SocketWriter::kSliceOfMany,
-              [this](int error) {
-                if (error != 0) break_off(error);
-                mark_dirty();
-              }),
+      writer_(
+          as_stream(socket_.get()), SocketWriter::kSliceOfMany,
+          [this](int error) {
+            if (error != 0) break_off(error);
+            mark_dirty();
+          },
+          [this] {
+            session_.on_output_freed(writer_.held_bytes());
+            mark_dirty();
+          }),
       session_(session_info(id, remote_, local_address(socket_.get()), server, needs_user,
                             owner.slow_log()),
                {}, *this, budget, &counts) {

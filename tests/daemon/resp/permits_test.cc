@@ -39,6 +39,8 @@ TEST_CASE(
   reader.session.output().clear();
   reader.session.on_output_taken(true);
   CHECK(budget.answers.held() > kBytes);
+  reader.session.on_output_freed(kBytes / 2);
+  CHECK(budget.answers.held() == kBytes / 2);
   reader.session.on_output_taken(false);
   CHECK(budget.answers.held() == 0);
 }
