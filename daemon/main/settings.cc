@@ -86,7 +86,7 @@ constexpr std::array kOptions = {
     Option{"cache-mib", Kind::kNumber, "SIZE",
            "the cache's part of the memory, in MiB [320, or a quarter of --memory]"},
     Option{"client-threads", Kind::kNumber, "NUMBER",
-           "threads that serve clients beside the main one, 0..64; one for each 256 MiB of "
+           "threads that serve clients beside the main one, 0..64; one for each 384 MiB of "
            "--memory at most [0]"},
     Option{"users", Kind::kPath, "FILE", "the users, who then must log in (see `torc user`)"},
     Option{"tls-cert", Kind::kPath, "FILE", "the daemon's certificate; clients must then use TLS"},
