@@ -116,7 +116,9 @@ void Call::store(size_t i, ValueType type, CollectionWriter collection) {
       return fail("TOOBIG the command would store a new " + std::string(storage::name_of(type)) +
                   " of more than " + std::to_string(bytes_max >> 20) + " MiB");
     }
-    if (!spend(kWorkToConvertElement * storage::count_elements(*bytes))) return;
+    // By their bytes too, so that a transaction ends before it has made many of that size.
+    const uint64_t work = kWorkToConvertElement * storage::count_elements(*bytes);
+    if (!spend(std::max<uint64_t>(work, bytes->size() / 2))) return;
     bytes = storage::tree::root_of(type, *bytes, keyspace.limits);
     if (!bytes) return fail(kDamagedCollection);
   }

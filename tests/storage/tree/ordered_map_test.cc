@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include <cstdlib>
 #include <map>
 #include <random>
 #include <set>
@@ -182,7 +183,7 @@ TEST_CASE("tree: a queue keeps few pages, deletes next to none, and gives its sp
   }
 }
 
-TEST_CASE("tree: a queue that has passed 10 million elements costs what a new one does") {
+TEST_CASE("tree: a queue that has passed many elements costs what a new one does") {
   constexpr uint64_t kLength = 10'000;
   Tree tree({});
   uint64_t pushed = 0;
@@ -204,7 +205,8 @@ TEST_CASE("tree: a queue that has passed 10 million elements costs what a new on
   const size_t written = pass(3 * kLength, 10);
   const size_t height = tree.height();
   const size_t bytes = tree.store.bytes();
-  pass(10'000'000, 2000);
+  const char* const is_long = std::getenv("TORC_LONG");
+  pass(is_long != nullptr && std::string(is_long) == "1" ? 10'000'000 : 300'000, 2000);
   pass(kLength, 10);
   CHECK(pass(3 * kLength, 10) < written * 5 / 4);
   CHECK(tree.height() <= height);

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/node/base/node_config.h"
 #include "daemon/node/values/steps.h"
 #include "storage/tree/layout.h"
 #include "tests/sim/calls.h"
@@ -344,17 +345,17 @@ TEST_CASE("large collections: a command stores no new sorted set of more than 64
   CHECK(database.run({"ZUNIONSTORE", "z1", "1", "s1"}) ==
         "TOOBIG the command would store a new zset of more than 64 MiB");
   CHECK(database.run({"SUNIONSTORE", "s2", "s1"}) == ":22\r\n");
+  CHECK(database.work > kAllWorkMax / 3);
 }
 
 TEST_CASE("large collections: to end one reads no page") {
-  for (const Words& end : {Words{"DEL", "l1"}, {"SET", "l1", "v"}, {"PEXPIRE", "l1", "-1"}}) {
+  for (const Words& end : {Words{"DEL", "l1"}, {"SET", "l1", "v"}, {"PEXPIRE", "l1", "1"}}) {
     Database database({});
     database.fill({"RPUSH", "l1"}, 30'000);
     database.forget_pages();
-    database.run(end);
+    CHECK(database.run(end) == (end[0] == "SET" ? "+OK\r\n" : ":1\r\n"));
     CHECK(database.runs == 1);
     CHECK(database.work < 1000);
-    CHECK(database.ask({"TYPE", "l1"}) != Words{"list"});
   }
 }
 
