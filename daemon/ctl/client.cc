@@ -279,7 +279,12 @@ std::expected<std::vector<Reply>, std::string> Client::run_all(
     const std::vector<std::vector<std::string_view>>& commands) {
   auto replies = run_here(commands);
   for (size_t i = 1; i < endpoints_.size() && replies && is_unavailable(commands, *replies); ++i) {
+    // They take as long there: to rename a large key, for one, takes minutes.
+    timeval patience{kAnswerTimeoutS, 0};
+    socklen_t size = sizeof patience;
+    ::getsockopt(context_->fd, SOL_SOCKET, SO_RCVTIMEO, &patience, &size);
     if (!reconnect()) break;
+    redisSetTimeout(context_.get(), patience);
     auto others = run_here(commands);
     // What a member says tells more than that a daemon is none.
     const bool is_less = others && is_unavailable(commands, *others) &&
