@@ -24,16 +24,24 @@ std::string encode_outline(RecordView record) {
   return encode(record);
 }
 
+void add_outline(PageKeys& keys, const StoredRecord& stored) {
+  const RecordView& record = stored.record;
+  if (record.old || record.is_shed || !record.causal.empty())
+    return keys.add(stored.key.key, encode_outline(record));
+  // That of most records is their head.
+  keys.add(stored.key.key, stored.encoded.substr(0, stored.encoded.size() - record.value.size()));
+}
+
 }  // namespace
 
 Result<ReadPageResult> read_page(Engine& engine, const ReadPage& request) {
   ReadPageResult page;
-  size_t bytes = 0;
   size_t read_bytes = 0;
   size_t counted = 0;
   const auto is_full = [&] {
-    return read_bytes > 0 && (counted >= request.keys_max || bytes >= request.bytes_max ||
-                              read_bytes >= kReadBytesMax);
+    return read_bytes > 0 &&
+           (counted >= request.keys_max || page.keys.bytes() >= request.bytes_max ||
+            read_bytes >= kReadBytesMax);
   };
   std::optional<uint32_t> met_pages;  // of a collection, at this position
   const auto visit = [&](const StoredRecord& stored) {
@@ -43,9 +51,8 @@ Result<ReadPageResult> read_page(Engine& engine, const ReadPage& request) {
       return false;
     }
     counted += request.now_ms == 0 || stored.record.is_live(request.now_ms);
-    page.keys.push_back({std::string(stored.key.key), encode_outline(stored.record)});
-    bytes += page.keys.back().key.size() + page.keys.back().record.size();
-    page.is_cut = bytes >= kPositionBytesMax;
+    add_outline(page.keys, stored);
+    page.is_cut = page.keys.bytes() >= kPositionBytesMax;
     return !page.is_cut;
   };
   auto next = visit_records(engine, request.partition, request.from, kPositionsEnd, is_full, visit,

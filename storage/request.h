@@ -17,6 +17,7 @@
 #include "storage/backup.h"
 #include "storage/garbage.h"
 #include "storage/key_tally.h"
+#include "storage/page_keys.h"
 #include "storage/partition_digest.h"
 #include "storage/record_block.h"
 #include "storage/status.h"
@@ -123,11 +124,7 @@ struct ReadPage {
   uint64_t now_ms = 0;  // if given, only keys that live at this time count for `keys_max`
 };
 struct ReadPageResult {
-  struct Key {
-    std::string key;
-    std::string record;  // encoded, without the value's bytes
-  };
-  std::vector<Key> keys;
+  PageKeys keys;
   uint64_t next = 0;    // the position behind them; kPositionsEnd when the partition ends here
   bool is_cut = false;  // the position of the last key may have more (page.h)
 };

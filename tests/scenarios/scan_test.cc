@@ -112,6 +112,37 @@ TEST_CASE("scan: what lives through it comes, while daemons fail and other keys 
   for (const std::string& key : expected) CHECK_MESSAGE(seen.contains(key), key);
 }
 
+TEST_CASE("scan: a call reads no more partitions than it needs, and only from a majority") {
+  ScanStory story;
+  for (int i = 0; i < 320; ++i) CHECK(story.set(0, "key" + std::to_string(i), "v") == "OK");
+  story.run_for(seconds(1));
+  const auto pages_read = [&] {
+    uint64_t pages = 0;
+    for (size_t i = 0; i < story.size(); ++i) pages += story.node(i).metrics().replica_reads;
+    return pages;
+  };
+  const uint64_t before = pages_read();
+  uint64_t calls = 1;
+  CHECK(story.scan([&](size_t) { ++calls; }).size() == 320);
+  // A quarter of the calls go on into the next partition.
+  CHECK(pages_read() - before < 3 * calls);
+}
+
+TEST_CASE("scan: only the first pages wait for an owner that is silent") {
+  for (const size_t silent : {1u, 2u}) {
+    ScanStory story;
+    for (int i = 0; i < 100; ++i) CHECK(story.set(0, "key" + std::to_string(i), "v") == "OK");
+    const auto time_calls = [&] {
+      const Instant began = story.now();
+      for (int i = 0; i < 20; ++i) CHECK(story.scan_once(0, 0));
+      return story.now() - began;
+    };
+    const Duration usual = time_calls();
+    story.node(silent).set_sieve([](const pb::Envelope& message) { return message.has_page(); });
+    CHECK(time_calls() < 2 * usual);
+  }
+}
+
 TEST_CASE("scan: without a majority of a partition's owners it says so") {
   ScanStory story;
   CHECK(story.set(0, "k", "v") == "OK");

@@ -27,6 +27,12 @@ ReadPageResult page(MemoryEngine& engine, const ReadPage& request) {
   return *std::move(result);
 }
 
+size_t count(const ReadPageResult& page) {
+  size_t keys = 0;
+  for (auto key = page.keys.begin(); key != PageKeys::end(); ++key) ++keys;
+  return keys;
+}
+
 TEST_CASE("page: page after page every key of the partition comes once, and no other") {
   MemoryEngine engine;
   std::set<std::string> expected;
@@ -42,10 +48,10 @@ TEST_CASE("page: page after page every key of the partition comes once, and no o
   while (next != kPositionsEnd) {
     REQUIRE(++pages < 100);
     const auto found = page(engine, {7, static_cast<uint32_t>(next), 10, 1 << 20});
-    CHECK(found.keys.size() <= 10);
+    CHECK(count(found) <= 10);
     CHECK(found.next > next);
     for (const auto& [key, record] : found.keys) {
-      seen.insert(key);
+      seen.emplace(key);
       const auto parsed = RecordView::parse(record);
       REQUIRE(parsed.has_value());
       CHECK(parsed->version == kVersion);
@@ -60,10 +66,10 @@ TEST_CASE("page: page after page every key of the partition comes once, and no o
 TEST_CASE("page: it ends when it is large, or has read large values, but holds one key at least") {
   MemoryEngine engine;
   for (int i = 0; i < 10; ++i) store(engine, 7, std::to_string(i) + std::string(1000, 'k'), "v");
-  CHECK(page(engine, {7, 0, 100, 3000}).keys.size() == 3);
+  CHECK(count(page(engine, {7, 0, 100, 3000})) == 3);
   for (int i = 0; i < 10; ++i) store(engine, 8, std::to_string(i), std::string(300'000, 'x'));
-  CHECK(page(engine, {8, 0, 100, 1 << 20}).keys.size() == 4);
-  CHECK(page(engine, {7, 0, 0, 0}).keys.size() == 1);
+  CHECK(count(page(engine, {8, 0, 100, 1 << 20})) == 4);
+  CHECK(count(page(engine, {7, 0, 0, 0})) == 1);
   CHECK(page(engine, {6, 0, 0, 0}).next == kPositionsEnd);
 }
 
@@ -73,8 +79,8 @@ TEST_CASE("page: keys that were chosen for their position fill no more than a me
   const uint32_t position = position_of(key_of_one_position(0));
   REQUIRE(position_of(key_of_one_position(299)) == position);
   const auto found = page(engine, {7, 0, 10, 1000});
-  CHECK(found.keys.size() > 12);
-  CHECK(found.keys.size() < 20);
+  CHECK(count(found) > 12);
+  CHECK(count(found) < 20);
   CHECK(found.next == uint64_t{position} + 1);
 }
 
@@ -85,10 +91,22 @@ TEST_CASE(
     store(engine, 7, page_key({7, 1, "large"}, number), std::string(12'000, 'p'));
   for (int i = 0; i < 100; ++i) store(engine, 7, "key" + std::to_string(i), "v");
   const auto living = page(engine, {7, 0, 1000, 1 << 20, std::nullopt, 1});
-  CHECK(living.keys.size() == 100);
+  CHECK(count(living) == 100);
   CHECK(living.next == kPositionsEnd);
   const auto all = page(engine, {7, 0, 1000, 1 << 20});
-  CHECK(std::ranges::any_of(all.keys, is_page_key, &ReadPageResult::Key::key));
+  size_t pages = 0;
+  for (const auto& [key, record] : all.keys) pages += is_page_key(key);
+  CHECK(pages > 0);
+}
+
+TEST_CASE("page: keys that are cut off end with the last whole one") {
+  PageKeys keys;
+  keys.add("a", "1");
+  keys.add("b", "22");
+  CHECK(keys.last_key() == "b");
+  const std::string bytes = keys.take_bytes();
+  CHECK(PageKeys(bytes.substr(0, bytes.size() - 1)).last_key() == "a");
+  CHECK(PageKeys(bytes.substr(0, 3)).empty());
 }
 
 TEST_CASE("page: a damaged record is an error, not a missing key") {

@@ -24,12 +24,8 @@ Payload payload_of(const pb::Envelope& message) {
     case pb::Envelope::kHandoff:
       return {message.handoff().key().size() + message.handoff().record().size(),
               message.handoff().operation()};
-    case pb::Envelope::kPageReply: {
-      size_t bytes = 0;
-      for (const auto& key : message.page_reply().keys())
-        bytes += key.key().size() + key.record().size();
-      return {bytes, message.page_reply().operation()};
-    }
+    case pb::Envelope::kPageReply:
+      return {message.page_reply().keys().size(), message.page_reply().operation()};
     case pb::Envelope::kInterests:
       return {message.ByteSizeLong(), message.interests().version()};
     case pb::Envelope::kPublications:

@@ -4,6 +4,11 @@
 #include <utility>
 
 namespace torc::node {
+namespace {
+
+constexpr Duration kOthersAfterMin = std::chrono::milliseconds(5);
+
+}  // namespace
 
 void Pages::read(uint32_t partition, PageQuery query, InnerRequests::Then then) {
   start({runtime_.inner.expect(std::move(then)), std::move(query), runtime_.now.at,
@@ -36,6 +41,15 @@ void Pages::restart(bool all) {
   }
 }
 
+ReplicaSet Pages::first_owners(const Reading& reading) const {
+  const Round& round = reading.round;
+  const ReplicaSet fastest = round.fastest(reading.quorum);
+  bool has_silent = false;
+  for_each_of(fastest,
+              [&](uint32_t owner) { has_silent |= silent_.contains(round.link(owner).member); });
+  return has_silent ? round.reachable() : fastest;
+}
+
 void Pages::ask(uint64_t operation, Reading& reading) {
   Round& round = reading.round;
   round.judge_liveness();
@@ -46,11 +60,15 @@ void Pages::ask(uint64_t operation, Reading& reading) {
   }
   const PageQuery& query = reading.query;
   const Instant now = runtime_.now.at;
-  for_each_of(round.reachable() & ~round.answered & ~round.failed, [&](uint32_t owner) {
+  const ReplicaSet owners = round.asked == 0 ? first_owners(reading)
+                                             : round.reachable() & ~round.answered & ~round.failed;
+  Duration usual{};
+  for_each_of(owners, [&](uint32_t owner) {
     const NodeId member = round.link(owner).member;
     // A second page behind one that is still in a queue would make a slow link slower.
     const Duration patience =
         std::min(round_trips_.limit(member, now), request_timeout(*cluster_.view) / 2);
+    usual = std::max(usual, patience);
     if ((round.awaited() >> owner & 1) != 0 && now < reading.began + patience) return;
     pb::Envelope message;
     pb::PageRequest& page = *message.mutable_page();
@@ -66,12 +84,16 @@ void Pages::ask(uint64_t operation, Reading& reading) {
     if (!query.wants_differences) page.set_now_ms(expiry_.past_ms());
     runtime_.send_to(member, cluster_.address_of(member), Channel::kStream, message);
   });
-  round.asked |= round.reachable();
-  wake_after(operation, reading, std::clamp(now - reading.began, kResendAfter, 4 * kResendAfter));
+  round.asked |= owners;
+  wake_after(operation, reading,
+             round.unasked() != 0
+                 ? std::clamp(usual, kOthersAfterMin, kResendAfter)
+                 : std::clamp(now - reading.began, kResendAfter, 4 * kResendAfter));
 }
 
 void Pages::on_reply(pb::Envelope& message) {
   pb::PageReply& reply = *message.mutable_page_reply();
+  silent_.erase(NodeId{message.from()});
   const auto at = readings_.find(reply.operation());
   if (at == readings_.end()) return;
   Reading& reading = at->second;
@@ -90,10 +112,8 @@ void Pages::on_reply(pb::Envelope& message) {
     round_trips_.note({message.from()}, runtime_.now.at - reading.began, runtime_.now.at);
     storage::ReadPageResult& page = reading.pages.emplace_back();
     page.next = reply.next();
-    page.is_cut = reply.is_cut() && !reply.keys().empty();
-    page.keys.reserve(static_cast<size_t>(reply.keys_size()));
-    for (pb::PageReply::Key& key : *reply.mutable_keys())
-      page.keys.push_back({std::move(*key.mutable_key()), std::move(*key.mutable_record())});
+    page.keys = storage::PageKeys(std::move(*reply.mutable_keys()));
+    page.is_cut = reply.is_cut() && !page.keys.empty();
     reading.past_ms = std::max(reading.past_ms, expiry_.past_by(reply.expiry_floor()));
   }
   advance(at->first, reading);
@@ -122,7 +142,12 @@ void Pages::advance(uint64_t operation, Reading& reading) {
 
 void Pages::on_deadline(uint64_t cookie) {
   advance(cookie, readings_.at(cookie));
-  if (const auto at = readings_.find(cookie); at != readings_.end()) ask(cookie, at->second);
+  const auto at = readings_.find(cookie);
+  if (at == readings_.end()) return;
+  Reading& reading = at->second;
+  for_each_of(reading.round.awaited(),
+              [&](uint32_t owner) { silent_.insert(reading.round.link(owner).member); });
+  ask(cookie, reading);
 }
 
 void Pages::wake_after(uint64_t operation, Reading& reading, Duration delay) {

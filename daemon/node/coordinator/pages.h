@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <vector>
 
 #include "daemon/node/base/topology_hooks.h"
@@ -49,6 +50,8 @@ class Pages final : public Part {
   };
 
   void start(Reading reading, uint32_t partition);
+  // Enough for the quorum, unless one of them is silent. The others are asked when these are late.
+  ReplicaSet first_owners(const Reading& reading) const;
   void ask(uint64_t operation, Reading& reading);
   void advance(uint64_t operation, Reading& reading);
   void wake_after(uint64_t operation, Reading& reading, Duration delay);
@@ -64,6 +67,7 @@ class Pages final : public Part {
   std::map<uint64_t, Reading> readings_;  // by operation
   uint64_t last_id_;
   RoundTrips round_trips_;
+  std::set<NodeId> silent_;  // were late with a page, and have sent none since
 };
 
 }  // namespace torc::node

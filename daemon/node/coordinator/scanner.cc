@@ -40,9 +40,9 @@ uint64_t steps_of(const Reply& page, const Glob& glob, const VisibleKeys& visibl
 
 void Scanner::on_scan(RequestId id, ScanRequest request) {
   const uint32_t count = std::clamp(request.count, 1u, kCountMax);
-  // As many partitions as should hold so many keys, by what this daemon holds itself.
-  const uint64_t batch =
-      uint64_t{count} * cluster_.view->partitions() / (1 + runtime_.metrics.keys);
+  // As many partitions as should hold so many keys. Those behind them would be read in vain.
+  const uint64_t span = static_cast<uint32_t>(request.cursor) + count * spacing_[request.database];
+  const uint64_t batch = (span >> kPositionBits) + 1;
   add({.client = id,
        .count = count,
        .pattern = std::move(request.pattern),
@@ -281,6 +281,8 @@ Scanner::Next Scanner::finish(Call& call, Reply reply) {
   call.is_answered = true;
   runtime_.deadlines.cancel(std::exchange(call.timer, 0));
   found_bytes_ -= call.found_bytes;
+  if (call.cursor > call.begin && call.wanted == ValueKind::kAny && !call.type)
+    spacing_[call.database] = (call.cursor - call.begin) / std::max(call.looked_at, 1u);
   runtime_.count_error(reply);
   if (auto* const found = std::get_if<ScanReply>(&reply);
       found != nullptr && !call.locked.empty()) {

@@ -116,6 +116,8 @@ class Scanner final : public Part {
   std::map<uint32_t, Call> calls_;                 // by number
   uint32_t last_number_ = 0;
   uint32_t batch_max_ = kPartitionsAtOnce;  // of the call that took in the last batch
+  // The mean distance of two keys, as of cursors, in the last call that listed all types.
+  std::map<std::optional<Database>, uint64_t> spacing_;
 
   size_t found_bytes_ = 0;      // of all calls
   uint32_t pages_awaited_ = 0;  // likewise, until their batch has been taken in

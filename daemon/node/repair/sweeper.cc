@@ -118,10 +118,10 @@ void Sweeper::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& resul
     for (const auto& [key, record] : page->keys) {
       if (storage::is_page_key(key) && dead_.contains(storage::generation_of_page(key)) &&
           is_key(*storage::RecordView::parse(record))) {
-        deleting.push_back({deletion(key, {Level::kOne})});
+        deleting.push_back({deletion(std::string(key), {Level::kOne})});
       }
     }
-    const auto after = page->is_cut ? std::optional(page->keys.back().key) : std::nullopt;
+    const auto after = page->is_cut ? std::optional(page->keys.last_key()) : std::nullopt;
     const uint64_t next = after ? storage::position_of(*after) : page->next;
     run_all(std::move(deleting), [this, next, after] { delete_pages(next, after); });
   }

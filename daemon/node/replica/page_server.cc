@@ -58,11 +58,7 @@ void PageServer::reply(const Pending& request, pb::ReplicaStatus status,
   reply.set_expiry_floor(expiry_.floor());
   reply.set_next(page.next);
   reply.set_is_cut(page.is_cut);
-  for (auto& [key, record] : page.keys) {
-    pb::PageReply::Key& added = *reply.add_keys();
-    added.set_key(std::move(key));
-    added.set_record(std::move(record));
-  }
+  reply.set_keys(page.keys.take_bytes());
   runtime_.send_to(request.asker.id, request.asker.address, Channel::kStream, message);
 }
 
