@@ -7,6 +7,7 @@
 #include <cassert>
 #include <filesystem>
 
+#include "storage/key_codec.h"
 #include "storage/recovery/log_holes.h"
 #include "storage/recovery/log_stamp.h"
 #include "storage/recovery/manifest.h"
@@ -38,6 +39,11 @@ constexpr size_t kLargeBatchBytes = 1 << 20;
 
 std::string_view view(const rocksdb::Slice& bytes) {
   return {bytes.data(), bytes.size()};
+}
+
+// As the keys that a scan has listed are. The next ones are likely to be in the same blocks.
+bool are_neighbours(std::span<const rocksdb::Slice> keys) {
+  return keys.size() > 1 && keys.front().difference_offset(keys.back()) >= kPartitionPrefixBytes;
 }
 
 // By the first bytes of their keys: each search in the memtable then begins where the last has
@@ -239,13 +245,16 @@ std::vector<Result<std::optional<std::string>>> RocksEngine::multi_get(
   };
   std::vector<Miss> misses;
   std::vector<rocksdb::Slice> slices;
+  bool has_large = false;
   prefetch(std::vector<std::string_view>(keys.begin(), keys.end()));
   for (size_t i = 0; i < keys.size(); ++i) {
     Miss miss{i, 0};
-    if (auto cached = impl_->values.find(keys[i], miss.ticket); cached && cached->left_out == 0) {
+    auto cached = impl_->values.find(keys[i], miss.ticket);
+    if (cached && cached->left_out == 0) {
       *results[i] = std::move(cached->bytes);
       continue;
     }
+    has_large |= cached.has_value();
     misses.push_back(miss);
     slices.emplace_back(keys[i]);
   }
@@ -254,8 +263,11 @@ std::vector<Result<std::optional<std::string>>> RocksEngine::multi_get(
   std::vector<rocksdb::PinnableSlice> values(misses.size());
   std::vector<rocksdb::Status> statuses(misses.size());
   rocksdb::DB& db = *impl_->db;
-  db.MultiGet(rocksdb::ReadOptions(), db.DefaultColumnFamily(), misses.size(), slices.data(),
-              values.data(), statuses.data());
+  rocksdb::ReadOptions options;
+  // A small value is cached by itself. To cache its block as well takes a fifth of the read.
+  options.fill_cache = has_large || are_neighbours(slices);
+  db.MultiGet(options, db.DefaultColumnFamily(), misses.size(), slices.data(), values.data(),
+              statuses.data());
   for (size_t m = 0; m < misses.size(); ++m) {
     // A table that does not open also fails those keys of a batch that lie outside of it.
     if (misses.size() > 1 && !statuses[m].ok() && !statuses[m].IsNotFound()) {
