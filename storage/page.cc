@@ -24,11 +24,13 @@ std::string encode_outline(RecordView record) {
   return encode(record);
 }
 
-void add_outline(PageKeys& keys, const StoredRecord& stored) {
-  const RecordView& record = stored.record;
-  if (record.old || record.is_shed || !record.causal.empty())
-    return keys.add(stored.key.key, encode_outline(record));
-  // That of most records is their head.
+// Only a comparison needs the log of writes, which is most of a tombstone.
+void add_outline(PageKeys& keys, const StoredRecord& stored, bool keeps_log) {
+  RecordView record = stored.record;
+  if (!keeps_log && !record.old) record.log = {};
+  const bool is_head = !record.old && !record.is_shed && record.causal.empty() &&
+                       record.log.size() == stored.record.log.size();
+  if (!is_head) return keys.add(stored.key.key, encode_outline(record));
   keys.add(stored.key.key, stored.encoded.substr(0, stored.encoded.size() - record.value.size()));
 }
 
@@ -51,7 +53,7 @@ Result<ReadPageResult> read_page(Engine& engine, const ReadPage& request) {
       return false;
     }
     counted += request.now_ms == 0 || stored.record.is_live(request.now_ms);
-    add_outline(page.keys, stored);
+    add_outline(page.keys, stored, request.now_ms == 0);
     page.is_cut = page.keys.bytes() >= kPositionBytesMax;
     return !page.is_cut;
   };

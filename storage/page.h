@@ -12,7 +12,8 @@ namespace torc::storage {
 // Room for the few keys that share a position by chance, each with its log.
 constexpr size_t kPositionBytesMax = 1 << 20;
 
-// With `now_ms` the pages of collections are left out, and most are not even read.
+// With `now_ms` the logs of writes are left out. So are the pages of collections, and most are not
+// even read.
 Result<ReadPageResult> read_page(Engine& engine, const ReadPage& request);
 
 }  // namespace torc::storage

@@ -99,6 +99,15 @@ TEST_CASE(
   CHECK(pages > 0);
 }
 
+TEST_CASE("page: a comparison gets the log of writes, and a scan for living keys does not") {
+  MemoryEngine engine;
+  RecordView record{.version = kVersion, .tombstone = true, .log = "log"};
+  CHECK(engine.write(std::vector<Mutation>{{data_key(7, "k"), encode(record)}}, true).ok());
+  CHECK(page(engine, {7, 0, 10, 1000}).keys.begin()->record == encode(record));
+  record.log = {};
+  CHECK(page(engine, {7, 0, 10, 1000, std::nullopt, 1}).keys.begin()->record == encode(record));
+}
+
 TEST_CASE("page: keys that are cut off end with the last whole one") {
   PageKeys keys;
   keys.add("a", "1");

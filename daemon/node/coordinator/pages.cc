@@ -65,10 +65,11 @@ void Pages::ask(uint64_t operation, Reading& reading) {
   Duration usual{};
   for_each_of(owners, [&](uint32_t owner) {
     const NodeId member = round.link(owner).member;
+    const Duration limit = round_trips_.limit(member, now);
+    usual = std::max(usual, limit);
     // A second page behind one that is still in a queue would make a slow link slower.
     const Duration patience =
-        std::min(round_trips_.limit(member, now), request_timeout(*cluster_.view) / 2);
-    usual = std::max(usual, patience);
+        std::min(std::max(limit, kResendAfter), request_timeout(*cluster_.view) / 2);
     if ((round.awaited() >> owner & 1) != 0 && now < reading.began + patience) return;
     pb::Envelope message;
     pb::PageRequest& page = *message.mutable_page();
