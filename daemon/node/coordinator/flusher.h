@@ -1,4 +1,4 @@
-// Flusher: runs FLUSHDB and FLUSHALL: scans the keys and deletes them, a page at a time. So it
+// Flusher: runs FLUSHDB and FLUSHALL: scans the keys and deletes them, page by page. So it
 // deletes all that was written before it began, and perhaps some of what is written meanwhile. One
 // runs at a time; those who ask meanwhile share the next. Driven by its inner requests.
 #pragma once
@@ -25,16 +25,18 @@ class Flusher {
   };
 
   void begin();
+  // Reads the next page while the keys of the last are deleted, or ends the flush.
+  void go_on();
   void scan();
-  void remove(const std::string& key);
-  // A deletion has ended so.
-  void on_removed(Reply& reply);
+  void remove(std::string key);
+  void note_error(Reply& reply);
   void finish(const Reply& reply);
 
   Runtime& runtime_;
   std::vector<Client> served_;  // all with the same request
   std::vector<Client> waiting_;
-  ScanReply page_;  // says where to go on
+  std::optional<ScanReply> page_;  // says where to go on; none: the scan has ended
+  bool is_scanning_ = false;
   size_t removing_ = 0;
   std::optional<ErrorReply> error_;
 };
