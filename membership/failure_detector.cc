@@ -4,32 +4,25 @@
 #include <cassert>
 #include <utility>
 
-#include "membership/random_pick.h"
-
 namespace torc::membership {
 
 FailureDetector::FailureDetector(Duration interval, Duration timeout, size_t helpers_max,
                                  ProbeHost& host)
     : interval_(interval), timeout_(timeout), helpers_max_(helpers_max), host_(host) {
-  assert(timeout < interval);
+  assert(timeout < interval && interval >= std::chrono::milliseconds(1));
 }
 
 void FailureDetector::start(Instant now) {
   const auto phase = host_.random() % static_cast<uint64_t>(interval_.count());
   interval_ends_at_ = now + Duration(phase);
+  places_ = host_.random();
 }
 
-void FailureDetector::add(NodeId id) {
-  assert(std::find(round_.begin(), round_.end(), id) == round_.end());
-  const size_t position = next_in_round_ + host_.random() % (round_.size() - next_in_round_ + 1);
-  round_.insert(round_.begin() + static_cast<ptrdiff_t>(position), id);
+void FailureDetector::set_wall_clock(Now now) {
+  clock_ = now;
 }
 
 void FailureDetector::remove(NodeId id) {
-  const auto found = std::find(round_.begin(), round_.end(), id);
-  if (found == round_.end()) return;
-  if (static_cast<size_t>(found - round_.begin()) < next_in_round_) --next_in_round_;
-  round_.erase(found);
   if (target_ == id) target_ = NodeId{};
 }
 
@@ -83,7 +76,7 @@ void FailureDetector::begin(Instant now) {
   helpers_asked_ = 0;
   nacks_ = 0;
   is_prolonged_ = false;
-  target_ = next_target();
+  target_ = next_target(now);
   if (!target_) return;
   sequence_ = host_.ping(target_);
   pinged_at_ = now;
@@ -99,18 +92,15 @@ void FailureDetector::ask_helpers() {
   host_.ping_by_stream(target_, sequence_);
 }
 
-// The next of the round that may be probed; a finished round is shuffled anew.
-NodeId FailureDetector::next_target() {
-  // The rest of this round and a new one contain every member.
-  for (size_t tries = 2 * round_.size(); tries > 0; --tries) {
-    if (next_in_round_ == round_.size()) {
-      keep_random(round_, round_.size(), [this] { return host_.random(); });
-      next_in_round_ = 0;
-    }
-    const NodeId id = round_[next_in_round_++];
-    if (host_.may_probe(id)) return id;
-  }
-  return {};
+NodeId FailureDetector::next_target(Instant now) {
+  constexpr Duration kMillisecond = std::chrono::milliseconds(1);
+  const uint64_t wall_ms = static_cast<uint64_t>(clock_.wall_ms) +
+                           static_cast<uint64_t>((now - clock_.at) / kMillisecond);
+  const uint64_t number = wall_ms / static_cast<uint64_t>(interval_ / kMillisecond);
+  // Longer intervals, or a clock that stands still, could otherwise keep hitting the same members.
+  const bool is_in_step = number == std::exchange(interval_number_, number) + 1;
+  places_ = is_in_step ? number : places_ + 1;
+  return host_.successor(places_);
 }
 
 Instant FailureDetector::next_deadline() const {

@@ -1,7 +1,11 @@
-// FailureDetector: SWIM's probing. Each interval it probes one member, in a shuffled round: a
-// direct ping, after a timeout indirect pings through helpers and one over a stream, and at the end
-// of the interval a verdict. It knows neither addresses nor liveness and acts only through
-// ProbeHost. Used only by Gossip.
+// FailureDetector: SWIM's probing. Each interval it probes one member: a direct ping, after a
+// timeout indirect pings through helpers and one over a stream, and at the end of the interval a
+// verdict. It knows neither addresses nor liveness and acts only through ProbeHost. Used only by
+// Gossip.
+//
+// Unlike in SWIM the order is not random. The wall clock numbers the intervals, and in one interval
+// all members probe at the same distance in the order of their ids. So each member is probed once
+// per interval, where chance would leave some alone for many. A wrong clock only loses that.
 #pragma once
 
 #include <cstddef>
@@ -24,7 +28,9 @@ struct Silence {
 class ProbeHost {
  public:
   virtual ~ProbeHost() = default;
-  virtual bool may_probe(NodeId id) const = 0;
+  // The live member so many places after the next one, in the circle of their ids without this
+  // daemon. Zero if there is none.
+  virtual NodeId successor(uint64_t places) const = 0;
   // Up to `count` random members that can be asked to ping `target`.
   virtual std::vector<NodeId> helpers(NodeId target, size_t count) = 0;
   // Sends a ping; returns its sequence number.
@@ -46,13 +52,13 @@ class ProbeHost {
 
 class FailureDetector {
  public:
-  // REQUIRES: timeout < interval.
+  // REQUIRES: timeout < interval, which is at least a millisecond.
   FailureDetector(Duration interval, Duration timeout, size_t helpers_max, ProbeHost& host);
 
   // The first probe begins at a random moment of the first interval.
   void start(Instant now);
-  // Takes the member into the running round. REQUIRES: not there yet.
-  void add(NodeId id);
+  void set_wall_clock(Now now);
+  // A running probe of it ends without a verdict.
   void remove(NodeId id);
 
   void on_ack(NodeId from, uint32_t sequence, Instant now);
@@ -67,7 +73,7 @@ class FailureDetector {
  private:
   void begin(Instant now);
   void ask_helpers();
-  NodeId next_target();
+  NodeId next_target(Instant now);
   bool is_helper(NodeId id) const;
 
   const Duration interval_;
@@ -75,8 +81,9 @@ class FailureDetector {
   const size_t helpers_max_;
   ProbeHost& host_;
 
-  std::vector<NodeId> round_;
-  size_t next_in_round_ = 0;
+  Now clock_{};                   // as last set
+  uint64_t interval_number_ = 0;  // by the wall clock, of the last probe
+  uint64_t places_ = 0;           // to its target
 
   // The running probe; without target there is none, or it was answered.
   NodeId target_;

@@ -52,7 +52,6 @@ void Gossip::Impl::start(Instant now) {
 void Gossip::Impl::add_member(const MemberInfo& member, Instant now) {
   if (!member.id || member.id == self_.member.id) return;
   if (!table_.add_named(member, now)) return;
-  detector_.add(member.id);
   dials_.add_new(member.id, env_.random(), now);
   push_pulls_.want(member.id, env_.random(), now);
   env_.on_member_changed(*table_.find(member.id));
@@ -311,8 +310,8 @@ void Gossip::Impl::send_packed(const Address& to, pb::GossipPacket& packet) {
   env_.send_packet(to, packet);
 }
 
-bool Gossip::Impl::may_probe(NodeId id) const {
-  return table_.is_live(id);
+NodeId Gossip::Impl::successor(uint64_t places) const {
+  return table_.live_after(self_.member.id, places);
 }
 
 std::vector<NodeId> Gossip::Impl::helpers(NodeId target, size_t count) {
@@ -360,7 +359,7 @@ Duration Gossip::Impl::prompt_answer_time(NodeId target) const {
   const Hearing hearing = heard == hearings_.end() ? Hearing{} : heard->second;
   // One slow answer, as from a member that is starting, keeps the smoothed value high for minutes.
   const Duration distance = std::min(2 * hearing.round_trip.value_or(Duration()), kDistanceMax);
-  return kPromptAnswer * patience() + distance;
+  return kPromptAnswer + distance;
 }
 
 Gossip::Gossip(GossipConfig config, MemberInfo self, GossipEnv& env)
@@ -394,6 +393,9 @@ void Gossip::greet(const Address& peer) {
 void Gossip::set_topology(uint64_t epoch, uint64_t digest) {
   impl_->topology_epoch_ = epoch;
   impl_->topology_digest_ = digest;
+}
+void Gossip::set_wall_clock(Now now) {
+  impl_->set_wall_clock(now);
 }
 void Gossip::on_packet(NodeId from, const Address& sender, const pb::GossipPacket& packet,
                        Instant now) {

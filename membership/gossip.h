@@ -116,6 +116,9 @@ class Gossip {
   void greet(const Address& peer);
   // The topology's version, sent in every packet.
   void set_topology(uint64_t epoch, uint64_t digest);
+  // Optional: members whose wall clocks agree share out their probes, so that each is probed once
+  // per interval. No timeout depends on it.
+  void set_wall_clock(Now now);
 
   // `from` and `sender` are the envelope's. Malformed contents are ignored and counted.
   void on_packet(NodeId from, const Address& sender, const pb::GossipPacket& packet, Instant now);

@@ -32,6 +32,7 @@ class Gossip::Impl : public ProbeHost {
   // Forgets the member; it may be learnt again.
   void forget(NodeId id);
   void set_tags(Tags tags, Instant now);
+  void set_wall_clock(Now now) { detector_.set_wall_clock(now); }
   void leave(Instant now);
   void on_time(Instant now);
   Instant next_deadline() const;
@@ -45,7 +46,7 @@ class Gossip::Impl : public ProbeHost {
   pb::PushPull whole_state(bool reply) const;
 
   // ProbeHost.
-  bool may_probe(NodeId id) const override;
+  NodeId successor(uint64_t places) const override;
   std::vector<NodeId> helpers(NodeId target, size_t count) override;
   uint32_t ping(NodeId target) override;
   void ask_to_ping(NodeId helper, NodeId target, uint32_t sequence) override;
@@ -110,6 +111,7 @@ class Gossip::Impl : public ProbeHost {
   void declare_overdue_dead(Instant now);
   // Tells the checks of ports of a rumor that the table has just been given.
   void note_for_port(const Rumor& rumor, uint64_t incarnation_before, Instant now);
+  void bear_witness(const Rumor& accusation, pb::GossipPacket& answer) const;
   void check_ports(Instant now);
   void exchange_states(Instant now);
   void gossip_round(Instant now);

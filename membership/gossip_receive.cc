@@ -33,6 +33,7 @@ void Gossip::Impl::on_packet(NodeId from, const Address& sender, const pb::Gossi
 
   if (is_proven) hearings_[from].local_health = std::min(packet.local_health(), kLocalHealthMax);
 
+  pb::GossipPacket answer = new_packet();
   bool is_accused = false;
   for (const pb::MemberState& state : packet.rumors()) {
     std::optional<Rumor> rumor = decode(state);
@@ -41,10 +42,11 @@ void Gossip::Impl::on_packet(NodeId from, const Address& sender, const pb::Gossi
       continue;
     }
     if (rumor->member.id != from && is_elsewhere(from, sender)) continue;
+    if (is_proven && answer.rumors().empty() && rumor->accuser == from)
+      bear_witness(*rumor, answer);
     is_accused |= hear(std::move(*rumor), Source::kPacket, now);
   }
 
-  pb::GossipPacket answer = new_packet();
   const bool is_unheard =
       is_proven && packet.ping().is_unheard() && packet.ping().target() == self_.member.id.value;
   if (is_accused || is_unheard) encode(self_, answer.add_rumors());
@@ -79,6 +81,14 @@ void Gossip::Impl::on_packet(NodeId from, const Address& sender, const pb::Gossi
     answer.clear_local_health();
   }
   if (is_asked || !answer.rumors().empty()) env_.send_packet(sender, answer);
+}
+
+// The accuser has found a port closed and still waits for a witness: gossip can miss a member.
+void Gossip::Impl::bear_witness(const Rumor& accusation, pb::GossipPacket& answer) const {
+  if (!accusation.port_is_closed || accusation.member.liveness != Liveness::kSuspect) return;
+  const Rumor* known = table_.find_rumor(accusation.member.id);
+  if (known && known->port_is_closed && known->member.liveness == Liveness::kDead)
+    encode(*known, answer.add_rumors());
 }
 
 // True if the packet needs an answer, which is then filled in. `proven` is the sender's address, or
@@ -310,7 +320,6 @@ void Gossip::Impl::believe_moves(Instant now) {
 
 void Gossip::Impl::follow_change(NodeId id, Liveness before, bool is_new, Instant now) {
   const Rumor rumor = *table_.find_rumor(id);
-  if (is_new) detector_.add(id);
   const Liveness after = rumor.member.liveness;
   if (after != Liveness::kSuspect) {
     suspects_.erase(id);

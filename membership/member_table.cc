@@ -119,6 +119,15 @@ bool MemberTable::has_live_below(NodeId id, size_t count) const {
   return count == 0;
 }
 
+NodeId MemberTable::live_after(NodeId id, uint64_t places) const {
+  if (live_ == 0) return {};
+  places %= live_;
+  for (auto at = entries_.upper_bound(id);; ++at) {
+    if (at == entries_.end()) at = entries_.begin();
+    if (membership::is_live(at->second.rumor.member.liveness) && places-- == 0) return at->first;
+  }
+}
+
 bool MemberTable::is_live(NodeId id) const {
   const MemberInfo* member = find(id);
   return member && membership::is_live(member->liveness);

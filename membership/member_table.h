@@ -57,6 +57,9 @@ class MemberTable {
   size_t live_count() const { return live_; }
   // Whether at least `count` live members have a lower id.
   bool has_live_below(NodeId id, size_t count) const;
+  // The live member so many places after the first one above `id`, in the circle of their ids. Zero
+  // if none is live.
+  NodeId live_after(NodeId id, uint64_t places) const;
   uint32_t starts_digest() const { return starts_digest_; }  // the sum of their start_hash()
   std::vector<MemberInfo> list() const;                      // ordered by id
   // Up to `count` members for which `wanted(MemberInfo)` holds, each as likely as any other;

@@ -5,6 +5,10 @@
 
 namespace torc::membership {
 
+Duration PortChecks::wait(NodeId id, const Check& check) const {
+  return host_.prompt_answer_time(id) * (check.has_witness ? 1 : host_.patience());
+}
+
 void PortChecks::on_broken(NodeId id, Instant now) {
   connect(id, checks_[id], now);
 }
@@ -23,13 +27,14 @@ void PortChecks::on_refused(NodeId id, Instant now) {
   Check& check = checks_[id];
   if (check.stage != Stage::kOpen) return;
   check.sequences.fill(host_.ping(id));
-  check.enter(Stage::kPinged, now + host_.prompt_answer_time(id));
+  check.enter(Stage::kPinged, now + wait(id, check));
 }
 
 void PortChecks::on_witness(NodeId id, Instant now) {
   Check& check = checks_[id];
   if (std::exchange(check.has_witness, true)) return;
   if (check.stage == Stage::kClosed) check.due = now;
+  if (check.awaits_ack()) check.due = std::min(check.due, now + wait(id, check));
   connect(id, check, now);
 }
 
@@ -57,7 +62,7 @@ void PortChecks::ask_helpers(NodeId id, Check& check, Instant now) {
   check.sequences = {check.sequences.back(), sequence};
   for (const NodeId helper : host_.helpers(id, helpers_max_))
     host_.ask_to_ping(helper, id, sequence);
-  check.enter(Stage::kHelpersAsked, now + host_.prompt_answer_time(id));
+  check.enter(Stage::kHelpersAsked, now + wait(id, check));
 }
 
 PortChecks::Findings PortChecks::on_time(size_t live, Instant now) {
@@ -65,7 +70,8 @@ PortChecks::Findings PortChecks::on_time(size_t live, Instant now) {
   size_t closed = 0;
   for (auto& [id, check] : checks_) {
     // After a pause of this daemon an answer may be unread.
-    const bool is_late = check.awaits_ack() && now - check.due > host_.prompt_answer_time(id);
+    const bool is_late =
+        check.awaits_ack() && now - check.due > host_.prompt_answer_time(id) * host_.patience();
     if (is_late || (check.due <= now && check.stage == Stage::kPinged)) {
       ask_helpers(id, check, now);
     } else if (check.due <= now) {

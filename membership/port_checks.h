@@ -64,6 +64,9 @@ class PortChecks {
     }
   };
 
+  // For an answer to a ping. A daemon that considers itself slow waits longer, but not once a
+  // witness has: it would be the last to know.
+  Duration wait(NodeId id, const Check& check) const;
   // Unless a refusal is being checked already.
   void connect(NodeId id, Check& check, Instant now);
   void ask_helpers(NodeId id, Check& check, Instant now);

@@ -1,8 +1,10 @@
 // How soon the dead are known.
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "membership/local_health.h"
 #include "tests/gossip_sim/experiment.h"
 #include "tests/gossip_sim/settled_swarm.h"
 
@@ -23,7 +25,22 @@ struct Detection {
   size_t wronged = 0;  // live members declared dead
 };
 
-using Failure = void (Swarm::*)(size_t member);
+using Failure = void (*)(Swarm& swarm, size_t member);
+
+void kill_process(Swarm& swarm, size_t member) {
+  swarm.kill(member);
+}
+
+// As after a time of overload, another member has the worst local health.
+void kill_beside_a_slow_member(Swarm& swarm, size_t member) {
+  for (uint32_t i = 0; i < membership::kLocalHealthMax; ++i)
+    swarm.accuse((member + 1) % swarm.size());
+  swarm.kill(member);
+}
+
+void silence(Swarm& swarm, size_t member) {
+  swarm.switch_off(member);
+}
 
 uint64_t bytes_sent(const Swarm& swarm) {
   uint64_t bytes = 0;
@@ -45,7 +62,7 @@ Detection fail_one_by_one(Failure fail, size_t members, size_t trials, uint64_t 
     const size_t victim = swarm.random().below(members);
     swarm.run(swarm.random().between(Duration(0), seconds(1)));
     const Instant killed = swarm.now();
-    (swarm.*fail)(victim);
+    fail(swarm, victim);
     if (swarm.run_until([&] { return swarm.opinions().all_see(victim, Liveness::kDead); },
                         kDetectionTimeMax)) {
       result.all.push_back(swarm.now() - killed);
@@ -85,9 +102,9 @@ Figures detect(Failure fail, const char* name, std::span<const Row> rows, double
       continue;
     }
     figures.push_back({what + "all say dead", row.asked,
-                       "median " + in_seconds(percentile(found.all, 0.5)) + ", mean " +
-                           in_seconds(mean(found.all)) + ", longest of " + std::to_string(trials) +
-                           " " + in_seconds(percentile(found.all, 1.0)),
+                       "median " + in_seconds(percentile(found.all, 0.5)) + ", p90 " +
+                           in_seconds(percentile(found.all, 0.9)) + ", longest of " +
+                           std::to_string(trials) + " " + in_seconds(percentile(found.all, 1.0)),
                        percentile(found.all, share) <= row.bound});
     const Duration back = percentile(found.back, 1.0);
     figures.push_back({what + "all alive after its start, longest", "-", in_seconds(back)});
@@ -108,7 +125,12 @@ Figures detect_a_kill(const ExperimentOptions& options) {
                                   {25, 200, 5, "always within 1 s", seconds(1)},
                                   {50, 200, 3, "always within 1 s", seconds(1)},
                                   {100, 50, 0, "always within 2 s", seconds(2)}};
-  return detect(&Swarm::kill, "a kill", kRows, 1.0, options);
+  static constexpr Row kSlowRows[] = {{50, 200, 3, "always within 1 s", seconds(1)}};
+  Figures figures = detect(kill_process, "a kill", kRows, 1.0, options);
+  for (Figure& figure :
+       detect(kill_beside_a_slow_member, "a kill beside a slow member", kSlowRows, 1.0, options))
+    figures.push_back(std::move(figure));
+  return figures;
 }
 
 Figures detect_silence(const ExperimentOptions& options) {
@@ -116,7 +138,7 @@ Figures detect_silence(const ExperimentOptions& options) {
                                   {25, 200, 10, "serf: 7.5 s", milliseconds(7500)},
                                   {100, 50, 3, "memberlist: 10.6 s", milliseconds(10'600)},
                                   {1000, 30, 0, "memberlist: 14.6 s", milliseconds(14'600)}};
-  return detect(&Swarm::switch_off, "a silent machine", kRows, 0.5, options);
+  return detect(silence, "a silent machine", kRows, 0.85, options);
 }
 
 Figures detect_ten_crashes(const ExperimentOptions& options) {

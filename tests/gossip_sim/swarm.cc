@@ -27,6 +27,7 @@ constexpr uint64_t kClock = 0x018f'3a2b'4c5d'0001;  // an HLC of these years
 constexpr uint16_t kPeerPort = 7101;
 constexpr uint16_t kClientPort = 7001;
 constexpr Duration kStartWithin = std::chrono::seconds(1);
+constexpr uint64_t kSkewMaxMs = 20;  // between the wall clocks
 // As in the daemon: an idle stream is closed, and a broken one is not made again at once.
 constexpr Duration kStreamIdleMax = std::chrono::minutes(5);
 constexpr Duration kReconnectDelay = std::chrono::milliseconds(50);
@@ -147,6 +148,9 @@ void Swarm::start(size_t member, const std::vector<size_t>& knows) {
   host.gossip = std::make_unique<Gossip>(config_, std::move(self), host);
   opinions_.start(member);
   host.gossip->set_topology(kTopologyEpoch, kTopologyDigest);
+  const auto skew_ms = static_cast<int64_t>(host.chance.below(kSkewMaxMs));
+  host.gossip->set_wall_clock(
+      {now(), now().time_since_epoch() / std::chrono::milliseconds(1) + skew_ms});
   host.gossip->start(now());
   for (const size_t other : knows) host.gossip->add_member(info(other), now());
   arm(member);

@@ -16,7 +16,9 @@ using std::chrono::seconds;
 constexpr Instant kStart{seconds(100)};
 
 struct FakeHost final : ProbeHost {
-  bool may_probe(NodeId id) const override { return !dead.contains(id); }
+  NodeId successor(uint64_t places) const override {
+    return members.empty() ? NodeId{} : members[places % members.size()];
+  }
   std::vector<NodeId> helpers(NodeId target, size_t count) override {
     std::vector<NodeId> ids;
     for (const NodeId id : members) {
@@ -46,7 +48,6 @@ struct FakeHost final : ProbeHost {
 
   std::mt19937_64 engine{1};
   std::vector<NodeId> members;
-  std::set<NodeId> dead;
   uint32_t sequence = 0;
   std::vector<NodeId> pinged;
   std::vector<NodeId> asked;
@@ -58,10 +59,7 @@ struct FakeHost final : ProbeHost {
 
 struct Probing {
   explicit Probing(uint64_t members) {
-    for (uint64_t id = 1; id <= members; ++id) {
-      host.members.push_back(NodeId{id});
-      detector.add(NodeId{id});
-    }
+    for (uint64_t id = 1; id <= members; ++id) host.members.push_back(NodeId{id});
     detector.start(kStart);
     now = detector.next_deadline();
     CHECK(now <= kStart + seconds(1));
@@ -188,58 +186,35 @@ TEST_CASE("failure detector: acks of other probes and from other members count f
   CHECK(probing.host.silent.size() == 2);
 }
 
-TEST_CASE("failure detector: every member is probed once per round, each round in another order") {
+TEST_CASE("failure detector: the wall clock tells whose turn it is") {
   Probing probing(10);
-  for (int i = 0; i < 39; ++i) {
-    probing.answer();
+  probing.detector.set_wall_clock({probing.now, 1'700'000'003'500});
+  probing.advance(seconds(1));  // the clock has jumped
+  for (const uint64_t id : {6U, 7U, 8U}) {
     probing.advance(seconds(1));
+    CHECK(probing.host.pinged.back() == NodeId{id});
   }
-  REQUIRE(probing.host.pinged.size() == 40);
-  std::set<std::vector<NodeId>> orders;
-  for (int round = 0; round < 4; ++round) {
-    const auto first = probing.host.pinged.begin() + round * 10;
-    CHECK(std::set<NodeId>(first, first + 10).size() == 10);
-    orders.insert({first, first + 10});
-  }
-  CHECK(orders.size() == 4);
 }
 
-TEST_CASE("failure detector: a new member is probed within the running round") {
-  Probing probing(10);
-  probing.detector.add(NodeId{11});
-  for (int i = 0; i < 10; ++i) {
-    probing.answer();
-    probing.advance(seconds(1));
+TEST_CASE("failure detector: all are probed in turn, also in long intervals or by a bad clock") {
+  for (const int64_t step_ms : {0, 2000, 5000, -1000}) {
+    Probing probing(10);
+    for (int i = 0; i < 10; ++i) {
+      probing.detector.set_wall_clock({probing.now, i * step_ms});
+      probing.advance(seconds(1));
+    }
+    CHECK(std::set<NodeId>(probing.host.pinged.begin() + 1, probing.host.pinged.end()).size() ==
+          10);
   }
-  CHECK(std::count(probing.host.pinged.begin(), probing.host.pinged.end(), NodeId{11}) == 1);
 }
 
-TEST_CASE("failure detector: those that may not be probed are skipped, and nobody at all is fine") {
-  Probing probing(4);
-  probing.host.dead = {NodeId{1}, NodeId{2}, NodeId{3}};
-  probing.answer();
-  probing.host.pinged.clear();
-  probing.advance(seconds(3));
-  CHECK(probing.host.pinged == std::vector<NodeId>(3, NodeId{4}));
-  probing.host.dead.insert(NodeId{4});
-  probing.advance(seconds(1));
-  probing.host.silent.clear();
+TEST_CASE("failure detector: a removed member gets no verdict, and nobody is left to probe") {
+  Probing probing(1);
+  probing.host.members.clear();
+  probing.detector.remove(NodeId{1});
   probing.advance(seconds(5));
-  CHECK(probing.host.pinged.size() == 3);
   CHECK(probing.host.silent.empty());
-}
-
-TEST_CASE("failure detector: a removed member gets no verdict, and the others are still probed") {
-  Probing probing(3);
-  const NodeId removed = probing.host.pinged.back();
-  probing.detector.remove(removed);
-  probing.detector.remove(NodeId{77});
-  probing.advance(seconds(1));
-  CHECK(probing.host.silent.empty());
-  probing.advance(seconds(4));
-  const auto& pinged = probing.host.pinged;
-  CHECK(std::set<NodeId>(pinged.begin() + 1, pinged.end()).size() == 2);
-  CHECK(std::count(pinged.begin() + 1, pinged.end(), removed) == 0);
+  CHECK(probing.host.pinged.size() == 1);
 }
 
 TEST_CASE("failure detector: who has overslept judges nobody and probes afresh") {

@@ -85,6 +85,32 @@ TEST_CASE("port checks: witnesses convince only a daemon that is refused itself"
   CHECK(watcher.opinion() == Liveness::kDead);
 }
 
+TEST_CASE("port checks: a daemon that has the verdict is the witness of one that waits for it") {
+  Watcher watcher(30);
+  watcher.hear_of_closed_port(4);
+  watcher.lose(StreamLoss::kRefused);
+  watcher.lone.advance(kCheck);
+  REQUIRE(watcher.opinion() == Liveness::kDead);
+  watcher.lone.forget_sent();
+  watcher.hear_of_closed_port(3, Liveness::kDead);
+  CHECK_FALSE(watcher.lone.told(info(3).peer, 2));
+  watcher.hear_of_closed_port(3);
+  REQUIRE(watcher.lone.told(info(3).peer, 2));
+  CHECK(watcher.lone.told(info(3).peer, 2)->liveness == Liveness::kDead);
+}
+
+TEST_CASE("port checks: a slow daemon waits longer, but not once it has a witness") {
+  Watcher watcher;
+  for (uint64_t incarnation = 10; incarnation < 18; ++incarnation)
+    watcher.lone.hear(3, info(1, incarnation, Liveness::kSuspect), NodeId{3});
+  watcher.lose(StreamLoss::kRefused);
+  watcher.lone.advance(2 * kCheck);
+  CHECK(watcher.opinion() == Liveness::kAlive);
+  watcher.hear_of_closed_port(4);
+  watcher.lone.advance(kCheck);
+  CHECK(watcher.opinion() == Liveness::kDead);
+}
+
 TEST_CASE("port checks: after an answer, refusals say nothing until a stream breaks") {
   Watcher watcher(2);
   watcher.lose(StreamLoss::kRefused);
