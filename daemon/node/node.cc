@@ -416,7 +416,7 @@ void Node::Impl::follow_up() {
     repairer_.on_doubt_changed();
   }
   if (agreement_.take_progress() && is_member()) proposer_.on_agreement();
-  if (gossip_.take_members_changed()) events_.look();
+  for (const NodeId member : gossip_.take_changed()) events_.look_at(member);
   if (gossip_.take_liveness_changed()) {
     streams_.on_liveness_changed();
     coordinator_.on_liveness_changed();

@@ -116,6 +116,7 @@ void GossipLink::on_stream_lost(const Address& peer, membership::StreamLoss loss
 
 void GossipLink::on_time() {
   if (gossip_ != nullptr && gossip_->next_deadline() <= runtime_.now.at) {
+    gossip_->set_wall_clock(runtime_.now);
     gossip_->on_time(runtime_.now.at);
   }
 }
@@ -194,7 +195,7 @@ void GossipLink::send_push_pull(const Address& to, const pb::PushPull& state) {
 void GossipLink::on_member_changed(const MemberInfo& member) {
   // Ignore members that the topology does not name: rumors about them can be forged in any number.
   if (!is_named(cluster_.view.get(), member.id)) return;
-  members_changed_ = true;
+  changed_.push_back(member.id);
   if (member.id == cluster_.self) return;  // its tags
   const Told before = std::exchange(told_[member.id], {member.liveness, member.peer});
   if (before.peer && before.peer != member.peer) moved_.push_back(member.id);

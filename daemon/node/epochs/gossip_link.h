@@ -47,8 +47,8 @@ class GossipLink final : public membership::GossipEnv {
   Instant next_deadline() const;
   // Whether a member was found alive or dead since the last call.
   bool take_liveness_changed() { return std::exchange(liveness_changed_, false); }
-  // The same for any change of a member that gossip has told.
-  bool take_members_changed() { return std::exchange(members_changed_, false); }
+  // The members of which gossip has told any change since the last call.
+  std::vector<NodeId> take_changed() { return std::exchange(changed_, {}); }
   bool has_moved() const { return !moved_.empty(); }
   // The members that gossip has placed at another address since the last call.
   std::vector<NodeId> take_moved() { return std::exchange(moved_, {}); }
@@ -84,9 +84,9 @@ class GossipLink final : public membership::GossipEnv {
   std::unique_ptr<membership::Gossip> gossip_;  // null until this daemon is a member
   std::map<NodeId, Told> told_;                 // as last reported
   std::map<NodeId, uint64_t> epochs_;           // of the members, as last heard
+  std::vector<NodeId> changed_;
   std::vector<NodeId> moved_;
   bool liveness_changed_ = false;
-  bool members_changed_ = false;
   Instant greet_at_{};   // not before
   pb::Envelope packet_;  // reused
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 #include <string_view>
+#include <unordered_map>
 #include <utility>
 
 #include "daemon/node/base/text.h"
@@ -83,42 +84,48 @@ void note_unreliable(const ClusterState& cluster, const HealthState& health,
 Availability availability_of(const ClusterView& view, const std::function<bool(NodeId)>& runs,
                              const std::map<NodeId, Refusals>& refusals) {
   Availability result;
-  std::map<NodeId, const Refusals*> running;
-  std::map<NodeId, std::string_view> names;
-  std::set<NodeId> in_doubt;
-  std::set<NodeId> without_reads;  // these, and those with a table that does not open
+  struct Owner {
+    std::string_view name{};
+    const Refusals* refuses = nullptr;  // null: it is down
+    bool is_in_doubt = false;
+    bool reads_nothing = false;  // in doubt, or with a table that does not open
+  };
+  const auto& members = view.topology().body().members();
+  std::unordered_map<uint64_t, Owner> by_id(members.size());
+  // Only a leaving member shares its name, and the search for that is slow.
+  const bool are_names_distinct =
+      std::ranges::count(members, pb::LEAVING, &pb::TopologyMember::role) == 0;
   const Refusals none;
-  for (const pb::TopologyMember& member : view.topology().body().members()) {
+  for (const pb::TopologyMember& member : members) {
     const NodeId id{member.id()};
     if (!view.counts(id)) continue;
-    names[id] = member.name();
+    Owner& owner = by_id[id.value] = {member.name()};
     if (!runs(id)) {
-      result.down.push_back(view.distinct_name(id));
+      result.down.push_back(are_names_distinct ? member.name() : view.distinct_name(id));
       continue;
     }
     const auto refused = refusals.find(id);
-    running[id] = refused == refusals.end() ? &none : &refused->second;
-    if (const uint32_t refused_reads = running[id]->reads.size(); refused_reads > 0) {
-      if (refused_reads == view.partitions()) without_reads.insert(id);
-      const bool is_doubted = without_reads.contains(id) && !running[id]->is_damaged;
-      if (is_doubted) in_doubt.insert(id);
-      (is_doubted ? result.in_doubt : result.unable_to_read).push_back(member.name());
-    } else if (running[id]->is_damaged) {
+    owner.refuses = refused == refusals.end() ? &none : &refused->second;
+    if (const uint32_t refused_reads = owner.refuses->reads.size(); refused_reads > 0) {
+      owner.reads_nothing = refused_reads == view.partitions();
+      owner.is_in_doubt = owner.reads_nothing && !owner.refuses->is_damaged;
+      (owner.is_in_doubt ? result.in_doubt : result.unable_to_read).push_back(member.name());
+    } else if (owner.refuses->is_damaged) {
       result.damaged.push_back(member.name());
     }
-    if (running[id]->pace == DiskPace::kStuck) result.stuck.push_back(member.name());
-    if (running[id]->pace == DiskPace::kSlow) result.slow.push_back(member.name());
-    if (running[id]->is_cut) result.cut.push_back(member.name());
-    if (running[id]->is_flapping) result.flapping.push_back(member.name());
-    if (running[id]->has_bad_link) {
+    if (owner.refuses->pace == DiskPace::kStuck) result.stuck.push_back(member.name());
+    if (owner.refuses->pace == DiskPace::kSlow) result.slow.push_back(member.name());
+    if (owner.refuses->is_cut) result.cut.push_back(member.name());
+    if (owner.refuses->is_flapping) result.flapping.push_back(member.name());
+    if (owner.refuses->has_bad_link) {
       result.with_bad_links.push_back(member.name());
-    } else if (running[id]->has_bad_link_elsewhere) {
+    } else if (owner.refuses->has_bad_link_elsewhere) {
       result.with_bad_links_elsewhere.push_back(member.name());
     }
-    if (running[id]->lifetimes) result.without_lifetimes.push_back(member.name());
-    if (running[id]->values) result.without_room.push_back(member.name());
-    if (running[id]->time == Time::kUnknown) result.time_unknown.push_back(member.name());
-    if (running[id]->time == Time::kAhead) result.time_ahead.push_back(member.name());
+    if (owner.refuses->lifetimes) result.without_lifetimes.push_back(member.name());
+    if (owner.refuses->values) result.without_room.push_back(member.name());
+    if (owner.refuses->time == Time::kUnknown) result.time_unknown.push_back(member.name());
+    if (owner.refuses->time == Time::kAhead) result.time_ahead.push_back(member.name());
   }
   result.partitions = view.partitions();
   result.failures_survived = view.ring().replication();
@@ -144,23 +151,22 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
       size_t roomy = 0;
       size_t on_time = 0;
       size_t ahead = 0;
-      for (const NodeId owner : owners) {
-        const auto member = running.find(owner);
-        if (member == running.end() || member->second->reads.contains(partition))
-          missing.insert(names[owner]);
-        if (member == running.end() || in_doubt.contains(owner)) continue;
+      for (const NodeId id : owners) {
+        const Owner& owner = by_id[id.value];
+        const bool reads = owner.refuses != nullptr && !owner.refuses->reads.contains(partition);
+        if (!reads) missing.insert(owner.name);
+        if (owner.refuses == nullptr || owner.is_in_doubt) continue;
         ++up;
-        const bool reads = !member->second->reads.contains(partition);
         read += reads;
-        undamaged += reads && !member->second->is_damaged;
-        well_linked += reads && !member->second->has_bad_link;
-        quick += reads && member->second->pace == DiskPace::kSound;
-        sound += reads && member->second->is_reliable();
-        const bool is_stuck = member->second->pace == DiskPace::kStuck;
-        const bool takes_values = !member->second->values && !is_stuck;
+        undamaged += reads && !owner.refuses->is_damaged;
+        well_linked += reads && !owner.refuses->has_bad_link;
+        quick += reads && owner.refuses->pace == DiskPace::kSound;
+        sound += reads && owner.refuses->is_reliable();
+        const bool is_stuck = owner.refuses->pace == DiskPace::kStuck;
+        const bool takes_values = !owner.refuses->values && !is_stuck;
         has_odd_disk |= !takes_values;
-        roomy += takes_values && !without_reads.contains(owner);
-        const Time time = member->second->time;
+        roomy += takes_values && !owner.reads_nothing;
+        const Time time = owner.refuses->time;
         has_odd_time |= time == Time::kAhead || time == Time::kUnknown;
         if (!reads || is_stuck) continue;  // to decide, an owner reads the key and stores its floor
         on_time += time == Time::kRight;

@@ -15,10 +15,12 @@ namespace {
 using RackNames = std::set<std::string_view>;
 
 // Adds the racks without which a group has no majority. `group` has the rack of each of its
-// members.
-void add_vital_racks(const std::vector<std::string_view>& group, RackNames& vital) {
-  for (const std::string_view rack : group) {
-    if (2 * std::ranges::count(group, rack) >= std::ssize(group)) vital.insert(rack);
+// members, and is sorted here.
+void add_vital_racks(std::vector<std::string_view>& group, RackNames& vital) {
+  std::ranges::sort(group);
+  const size_t half = (group.size() + 1) / 2;
+  for (size_t first = 0; first + half <= group.size() && !group.empty(); ++first) {
+    if (group[first] == group[first + half - 1]) vital.insert(group[first]);
   }
 }
 

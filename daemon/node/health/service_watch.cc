@@ -41,6 +41,17 @@ bool ServiceWatch::on_doubt(NodeId member, bool is_doubtful) {
 }
 
 void ServiceWatch::look() {
+  runtime_.now.at < rests_until_ ? look_again_at(rests_until_) : look_now();
+}
+
+void ServiceWatch::look_again_at(Instant time) {
+  runtime_.deadlines.cancel(std::exchange(again_, 0));
+  if (time != kNever) again_ = runtime_.deadlines.set(time, *this, kAgain);
+}
+
+void ServiceWatch::look_now() {
+  if (const int members = cluster_.view->topology().body().members_size(); members > kFewMembers)
+    rests_until_ = runtime_.now.at + std::min(kRestPerMember * members, kInterval);
   std::erase_if(refusals_, [this](const auto& told) {
     return cluster_.named_in_topology(told.first) == nullptr;
   });
@@ -62,8 +73,7 @@ void ServiceWatch::look() {
     return true;
   };
   Availability found = availability_of(*cluster_.view, runs, refusals);
-  runtime_.deadlines.cancel(std::exchange(again_, 0));
-  if (again_at != kNever) again_ = runtime_.deadlines.set(again_at, *this, kAgain);
+  look_again_at(again_at);
   found.note_streams(cluster_, health_);
   runtime_.metrics.partitions = found.partitions;
   runtime_.metrics.partitions_unavailable = found.unavailable;

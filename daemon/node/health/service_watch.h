@@ -29,6 +29,10 @@ class ServiceWatch final : public Part {
   // Gossip uses a stream when a probe has failed. So often in a row, in different intervals, that
   // is no bad luck.
   static constexpr uint32_t kDetoursMax = 8;
+  // A look takes time for each member, and when many start or fail, each of them causes some. So
+  // beyond a few members the looks keep a distance.
+  static constexpr int kFewMembers = 16;
+  static constexpr Duration kRestPerMember = std::chrono::milliseconds(2);
 
   ServiceWatch(Runtime& runtime, const ClusterState& cluster, const TimeState& time,
                HealthState& health, const DiskState& disk)
@@ -39,7 +43,8 @@ class ServiceWatch final : public Part {
     started_at_ = runtime_.now.at;
     on_deadline(kTick);
   }
-  // The view, or who lives, has changed.
+  // The view, or who lives, has changed. In a large cluster, looks that follow each other closely
+  // become one.
   void look();
   // What another member refuses, as in Refusals; `partitions` are PartitionSet::bytes().
   void on_gossip(const pb::Envelope& message);
@@ -59,6 +64,8 @@ class ServiceWatch final : public Part {
  private:
   enum Timer : uint64_t { kTick, kAgain };
 
+  void look_now();
+  void look_again_at(Instant time);
   // What the cluster cannot serve, once that has lasted.
   void show_service(const Availability& found);
   // A member runs again, and the move waits for a daemon that was taking its place.
@@ -78,7 +85,8 @@ class ServiceWatch final : public Part {
   const DiskState& disk_;
   std::map<NodeId, Refusals> refusals_;  // of the others
   Instant doubted_at_;                   // when the last of them became doubtful
-  Deadlines::Handle again_ = 0;          // until a suspect counts as down
+  Deadlines::Handle again_ = 0;          // until a suspect counts as down, or `rests_until_`
+  Instant rests_until_{};
   std::optional<Instant> missing_since_;
   Instant foreign_at_;  // the last call of another cluster
   Instant started_at_;

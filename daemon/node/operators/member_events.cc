@@ -37,6 +37,12 @@ void MemberEvents::look() {
   if (was_moving != is_moving_) tell(is_moving_ ? "move_begun" : "move_ended");
 }
 
+void MemberEvents::look_at(NodeId member) {
+  if (epoch_ != cluster_.view->epoch()) return look();
+  if (const pb::TopologyMember* const named = cluster_.named_in_topology(member))
+    follow(member, told_.at(member), present(*named));
+}
+
 MemberEvents::Member MemberEvents::present(const pb::TopologyMember& member) const {
   const NodeId id{member.id()};
   return {.name = member.name(),

@@ -25,8 +25,10 @@ class MemberEvents final : public Part {
   MemberEvents(Runtime& runtime, const ClusterState& cluster, std::function<void(std::string)> tell)
       : runtime_(runtime), cluster_(cluster), tell_(std::move(tell)) {}
 
-  // After each change of the view or of gossip; the first tells nothing. REQUIRES: the view is set.
+  // After each change of the view; the first tells nothing. REQUIRES: the view is set.
   void look();
+  // After gossip has changed what is known of the member.
+  void look_at(NodeId member);
   void on_deadline(uint64_t /*cookie*/) override { look(); }
 
  private:
