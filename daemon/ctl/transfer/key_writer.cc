@@ -12,6 +12,7 @@ namespace torc::ctl {
 namespace {
 
 constexpr size_t kKeysWrittenAtOnce = 256;
+constexpr int kRenamesMax = 4;  // of one key
 constexpr size_t kDaemonValueBytesMax = 16 << 20;
 // At a longer command a daemon closes the connection, and so gives no answer that can be skipped.
 constexpr size_t kDaemonCommandBytesMax = 64 << 20;
@@ -127,6 +128,8 @@ Outcome KeyWriter::store(std::vector<Write>& group) {
   if (Outcome filled = run(group, &KeyWriter::fill); !filled) return filled;
   client_.wait_up_to(seconds_to_rename(staged_bytes_));
   Outcome concluded = run(group, &KeyWriter::conclude);
+  for (int tries = 1; concluded && tries < kRenamesMax; ++tries)
+    concluded = run(group, &KeyWriter::rename_again);
   client_.wait_up_to(Client::kAnswerTimeoutS);
   if (group.back().piece.is_last) staged_bytes_ = 0;
   return concluded ? run(group, &KeyWriter::remove_staged) : concluded;
@@ -230,10 +233,18 @@ std::vector<WordViews> KeyWriter::conclude(Write& write) {
     return fill(write);
   }
   if (!write.is_staged || !piece.is_last || piece.is_abandoned || !write.error.empty()) return {};
+  write.is_renamed = true;
   const WordViews rename = {"RENAME", keep(piece.staging_key()), piece.key};
   if (!piece.expires_at_ms) return {rename};
   const WordViews expire = {"PEXPIREAT", piece.key, keep(std::to_string(*piece.expires_at_ms))};
   return {WordViews{"MULTI"}, rename, expire, WordViews{"EXEC"}};
+}
+
+// A daemon copies a large key for minutes, and loses its lock if it is held up for a second.
+std::vector<WordViews> KeyWriter::rename_again(Write& write) {
+  if (!write.is_renamed || !write.error.starts_with("UNAVAILABLE")) return {};
+  write.error.clear();
+  return conclude(write);
 }
 
 std::vector<WordViews> KeyWriter::remove_staged(Write& write) {

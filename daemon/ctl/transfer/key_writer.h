@@ -36,6 +36,7 @@ class KeyWriter {
     KeyPiece piece;
     bool is_staged = false;
     std::string error{};
+    bool is_renamed = false;  // or that has failed
   };
   // The commands of one write in one round trip, as views of the write or of `words_`.
   using Step = std::vector<WordViews> (KeyWriter::*)(Write&);
@@ -48,6 +49,7 @@ class KeyWriter {
   std::vector<WordViews> probe(Write& write);
   std::vector<WordViews> fill(Write& write);
   std::vector<WordViews> conclude(Write& write);
+  std::vector<WordViews> rename_again(Write& write);
   std::vector<WordViews> remove_staged(Write& write);
   std::string_view keep(std::string word) { return words_.emplace_back(std::move(word)); }
 
