@@ -101,6 +101,41 @@ TEST_CASE("always writable: stand-ins hand over every write of a key, once") {
   CHECK(story.after_healing() == Values{"a", "b"});
 }
 
+TEST_CASE("always writable: a write outlasts a partition in which its only owner goes out") {
+  for (const auto& [level, is_known] : {std::pair{node::Level::kOne, false},
+                                        {node::Level::kOne, true},
+                                        {node::Level::kSloppy, true}}) {
+    CartStory story(7);
+    const auto owners = story.owners().owners;
+    std::vector<size_t> others{0, 1, 2, 3, 4, 5, 6};
+    const auto index_of = [](const auto& owner) { return std::stoul(owner.name.substr(1)) - 1; };
+    for (const auto& owner : owners) std::erase(others, index_of(owner));
+    const size_t alone = index_of(owners[0]);
+    const size_t far = others[1];
+    REQUIRE(story.call(far, node::AutopilotRequest{.out_after = seconds(20)}));
+    story.partition({alone, others[0]});
+    if (is_known) story.run_for(seconds(15));
+    CHECK(story.write(alone, level, "near") == "OK");
+    story.run_for(seconds(120));
+    REQUIRE(story.node(far).metrics().members_out == 2);
+    // So that the log is trimmed beyond that write.
+    for (int i = 0; i < 100; ++i) {
+      CHECK(story.write(far, node::Level::kOne, "far", story.getv(far, "cart").context) == "OK");
+      story.run_for(std::chrono::milliseconds(300));
+    }
+    CHECK(story.after_healing() == Values{"far", "near"});
+  }
+}
+
+TEST_CASE("always writable: no member keeps a write that a majority has stored") {
+  CartStory story;
+  CHECK(story.write(0, node::Level::kOne, "a") == "OK");
+  for (int tenth = 0; tenth < 30; ++tenth) {
+    story.run_for(std::chrono::milliseconds(100));
+    CHECK(story.node(0).metrics().hints == 0);
+  }
+}
+
 TEST_CASE("always writable: the log is trimmed, but not while an owner is away") {
   CartStory story;
   story.isolate(0);

@@ -20,12 +20,6 @@ class CausalHistory {
   // `seen`. One that is never ended has an unknown outcome. REQUIRES: `value` was never written.
   Id begin_write(const std::string& key, const std::string& value, std::vector<std::string> seen);
   void acknowledge(Id write) { writes_[write].acknowledged_at = ++events_; }
-  // It was acknowledged below a majority, and counts as acknowledged from heal() on.
-  void acknowledge_weakly(Id write) { weak_.push_back(write); }
-  void heal() {
-    for (const Id write : weak_) acknowledge(write);
-    weak_.clear();
-  }
   // It may come back after it was replaced. It still may not be lost.
   void let_return(const std::string& value) { returning_.insert(value); }
   // It was refused in words that say it never takes effect.
@@ -49,7 +43,6 @@ class CausalHistory {
   void fail(const std::string& key, const std::string& value, const char* what);
 
   std::vector<Write> writes_;
-  std::vector<Id> weak_;
   std::set<std::string> returning_;
   std::map<std::string, std::vector<Id>> by_key_;
   uint64_t events_ = 0;

@@ -3,6 +3,9 @@
 #include <optional>
 #include <utility>
 
+#include "storage/causal.h"
+#include "storage/record.h"
+
 namespace torc::sim {
 namespace {
 
@@ -13,6 +16,15 @@ std::string cart_of(size_t key) {
 }  // namespace
 
 void CausalWorkload::start() {
+  // Purges wait for a kept write for seconds here, not for hours.
+  const auto let_return = [this](const pb::KeptWrite& kept) {
+    const auto record = storage::RecordView::parse(kept.record());
+    if (!record->is_only_log()) return;
+    for (const storage::Update& update : storage::log_of(record->causal).updates) {
+      if (update.value) history_.let_return(*update.value);
+    }
+  };
+  for (size_t i = 0; i < cluster_.size(); ++i) cluster_.node(i).watch_handoff(let_return);
   for (size_t client = 0; client < clients_.size(); ++client) think(client);
 }
 
@@ -22,8 +34,18 @@ std::vector<std::string> CausalWorkload::keys() const {
   return all;
 }
 
+// At level one a single owner has the write, until its coordinator has it kept.
+bool CausalWorkload::may_be_lost(const WeakWrite& write) const {
+  if (!destroyed_) return false;
+  const bool has_stopped = cluster_.node(write.coordinator).life() != write.life;
+  return destroyed_() > write.destroyed || (write.level == node::Level::kOne && has_stopped);
+}
+
 void CausalWorkload::read_all(size_t i) {
-  history_.heal();
+  for (const WeakWrite& write : std::exchange(weak_writes_, {})) {
+    if (may_be_lost(write)) continue;
+    for (const CausalHistory::Id id : write.ids) history_.acknowledge(id);
+  }
   for (size_t key = 0; key < kKeys && !clients_.empty(); ++key) read(i, key, kNoClient);
 }
 
@@ -94,24 +116,28 @@ void CausalWorkload::write(size_t i, size_t key, size_t client) {
       request.values.push_back("c" + std::to_string(++values_));
       ids.push_back(history_.begin_write(request.key, request.values.back(), seen));
       if (is_weak) weak_values_.insert(request.values.back());
-      // Purges wait for a stand-in for seconds here, not for hours.
-      if (request.level.kind == node::Level::kSloppy) history_.let_return(request.values.back());
     } while (random_.chance(100'000));
   }
   ++running_;
-  cluster_.submit(i, std::move(request), [this, ids, client, is_weak](const node::Reply* reply) {
+  const WeakWrite weak{ids, request.level.kind, i, cluster_.node(i).life(),
+                       destroyed_ ? destroyed_() : 0};
+  cluster_.submit(i, std::move(request), [this, weak, client, is_weak](const node::Reply* reply) {
     --running_;
-    for (const CausalHistory::Id id : ids) hear_write(id, is_weak, reply);
+    const bool is_done = hear_write(weak.ids, reply);
+    if (is_done && is_weak) weak_writes_.push_back(weak);
+    if (is_done && !is_weak) {
+      for (const CausalHistory::Id id : weak.ids) history_.acknowledge(id);
+    }
     think(client);
   });
 }
 
-void CausalWorkload::hear_write(CausalHistory::Id id, bool is_weak, const node::Reply* reply) {
-  if (reply == nullptr) return;
+bool CausalWorkload::hear_write(const std::vector<CausalHistory::Id>& ids,
+                                const node::Reply* reply) {
+  if (reply == nullptr) return false;
   if (std::holds_alternative<node::PutReply>(*reply)) {
-    ++writes_;
-    if (is_weak && may_lose_weak_) return;
-    return is_weak ? history_.acknowledge_weakly(id) : history_.acknowledge(id);
+    writes_ += ids.size();
+    return true;
   }
   ++refused_;
   const auto* error = std::get_if<node::ErrorReply>(reply);
@@ -120,8 +146,9 @@ void CausalWorkload::hear_write(CausalHistory::Id id, bool is_weak, const node::
     cluster_.verdict().fail(
         Outcome::kWrong, "a causal write was refused: " + (error == nullptr ? "" : error->message));
   } else if (error->code == node::ErrorReply::kUnavailable) {
-    history_.refuse(id);
+    for (const CausalHistory::Id id : ids) history_.refuse(id);
   }
+  return false;
 }
 
 void CausalWorkload::check() {

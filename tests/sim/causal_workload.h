@@ -5,8 +5,10 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "daemon/node/base/request.h"
@@ -21,8 +23,8 @@ class CausalWorkload {
   CausalWorkload(Cluster& cluster, size_t clients, Random random)
       : cluster_(cluster), clients_(clients), random_(random) {}
 
-  // Machines die for good, and a write below a majority can die with them.
-  void expect_destruction() { may_lose_weak_ = true; }
+  // Members go out, and machines die for good; `destroyed` counts these.
+  void expect_attrition(std::function<uint64_t()> destroyed) { destroyed_ = std::move(destroyed); }
   void start();
   // Begins no more requests.
   void stop() { stopped_ = true; }
@@ -46,11 +48,22 @@ class CausalWorkload {
     node::CausalReply known[kKeys];
   };
 
+  // A write below a majority, and how things stood when it began.
+  struct WeakWrite {
+    std::vector<CausalHistory::Id> ids;
+    node::Level::Kind level;
+    size_t coordinator;
+    uint64_t life;
+    uint64_t destroyed;
+  };
+
+  bool may_be_lost(const WeakWrite& write) const;
   void think(size_t client);
   void act(size_t client);
   void read(size_t i, size_t key, size_t client);
   void write(size_t i, size_t key, size_t client);
-  void hear_write(CausalHistory::Id id, bool is_weak, const node::Reply* reply);
+  // True: it was acknowledged.
+  bool hear_write(const std::vector<CausalHistory::Id>& ids, const node::Reply* reply);
   void check();
 
   Cluster& cluster_;
@@ -58,13 +71,14 @@ class CausalWorkload {
   Random random_;
   CausalHistory history_;
   std::set<std::string> weak_values_;
+  std::vector<WeakWrite> weak_writes_;  // they count as acknowledged from read_all() on
+  std::function<uint64_t()> destroyed_;
   uint64_t values_ = 0;
   uint64_t writes_ = 0;
   uint64_t reads_ = 0;
   uint64_t refused_ = 0;
   size_t running_ = 0;
   bool stopped_ = false;
-  bool may_lose_weak_ = false;
 };
 
 }  // namespace torc::sim

@@ -36,6 +36,15 @@ bool stores_epoch(const storage::StorageRequest& request) {
          write->values.front().first == node::DurableState::kTopologyName;
 }
 
+std::optional<pb::KeptWrite> kept_by(const storage::StorageRequest& request) {
+  const auto* write = std::get_if<storage::WriteMeta>(&request.op);
+  if (write == nullptr || write->values.empty()) return std::nullopt;
+  const auto& [name, value] = write->values.front();
+  pb::KeptWrite kept;
+  if (!name.starts_with("handoff/") || !kept.ParseFromString(value)) return std::nullopt;
+  return kept;
+}
+
 }  // namespace
 
 SimNode::SimNode(World world, node::NodeConfig config, DiskConfig disk, PlantedBug bug,
@@ -375,6 +384,7 @@ bool SimNode::send(const Address& to, node::Channel channel, const pb::Envelope&
 
 void SimNode::submit(storage::StorageRequest request) {
   if (trap_ && stores_epoch(request)) std::exchange(trap_, {})();
+  if (const auto kept = on_kept_ ? kept_by(request) : std::nullopt) on_kept_(*kept);
   disk_.submit(std::move(request));
 }
 

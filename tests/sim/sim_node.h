@@ -116,6 +116,10 @@ class SimNode : public node::Env, public NetworkEndpoint {
   using Sieve = std::function<bool(const pb::Envelope&)>;
   void set_sieve(Sieve keeps) { keeps_ = std::move(keeps); }
   void hand_over(pb::Envelope message);
+  // `watcher` gets each write that this machine begins to keep for the owners.
+  void watch_handoff(std::function<void(const pb::KeptWrite&)> watcher) {
+    on_kept_ = std::move(watcher);
+  }
   // Runs `trap` right before this life next stores an epoch; it may end the life only later.
   void set_trap(EventQueue::Action trap) { trap_ = std::move(trap); }
   const std::string& last_warning() const { return last_warning_; }
@@ -208,6 +212,7 @@ class SimNode : public node::Env, public NetworkEndpoint {
   std::deque<EventQueue::Action> backlog_;  // inputs that came while paused
   Instant awake_since_{};
   Instant carried_at_{};
+  std::function<void(const pb::KeptWrite&)> on_kept_;
 };
 
 }  // namespace torc::sim

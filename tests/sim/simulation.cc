@@ -124,7 +124,7 @@ class Run {
 
   void work() {
     workload_.start();
-    if (options_.autopilot) causal_.expect_destruction();
+    if (attrition_) causal_.expect_attrition([this] { return attrition_->figures().destroyed; });
     causal_.start();
     atomic_.start();
     transactions_.start();

@@ -145,6 +145,7 @@ class Attempt {
   void advance_storing();
   bool is_store_hopeful() const;
   bool leaves_to_stand_ins();
+  pb::KeptWrite take_kept_write();
   void note_missed();
 
   // ---- The end

@@ -228,6 +228,10 @@ void Attempt::advance_storing() {
   if (is_enough(round_.answered)) {
     if (heal() != nullptr) return end_heal(round_.answered);
     note_missed();
+    if (mode_ == Mode::kWeak && commands_.front().as<CausalPutRequest>() != nullptr &&
+        !round_.majority().is_met_by(round_.answered)) {
+      context_.stand_ins.await_majority(round_id_, round_, take_kept_write());
+    }
     // Else each read would bring a large root until the next write.
     if (needs_checkpoint_ && commands_.size() == taken_) context_.run_aside(settling(key()));
     return deliver(*outcomes_);
@@ -267,15 +271,19 @@ bool Attempt::leaves_to_stand_ins() {
   const size_t needed = quorum_.lacks(round_.answered);
   if (members.size() < needed) return false;
   note_missed();
+  const Command& command = commands_.front();
+  context_.stand_ins.keep({command.id, command.deadline, take_kept_write(), std::move(members),
+                           needed, std::get<PutReply>(*outcomes_->front().reply)});
+  end(1);
+  return true;
+}
+
+pb::KeptWrite Attempt::take_kept_write() {
   pb::KeptWrite write;
   write.set_partition(round_.partition());
   write.set_key(key());
   write.set_record(std::move(record_));
-  const Command& command = commands_.front();
-  context_.stand_ins.keep({command.id, command.deadline, std::move(write), std::move(members),
-                           needed, std::get<PutReply>(*outcomes_->front().reply)});
-  end(1);
-  return true;
+  return write;
 }
 
 void Attempt::note_missed() {

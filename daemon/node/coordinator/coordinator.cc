@@ -214,7 +214,9 @@ void Coordinator::on_reply(const pb::Envelope& message) {
   for (storage::FixedReader reader(reply.entries()); !reader.rest().empty();) {
     const auto head = reader.take<ReplyHead>();
     const std::string_view record = reader.take(head.kept_bytes);
-    Attempt* const attempt = reader.is_sound() ? attempt_of(head.round) : nullptr;
+    if (!reader.is_sound()) continue;
+    if (head.status == ReplyHead::kOk) context_.stand_ins.on_stored(head.round, from);
+    Attempt* const attempt = attempt_of(head.round);
     if (attempt == nullptr) continue;
     attempt->on_answer(from, head, record, reply);
     settle(head.round & ((1u << Attempt::kSlotBits) - 1));

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "daemon/node/coordinator/round.h"
-
 namespace torc::node {
 
 std::vector<NodeId> StandIns::members_of(const pb::TopologyBody& topology,
@@ -42,6 +40,42 @@ void StandIns::relay(RequestId id, pb::KeptWrite write) {
   const size_t owners = std::min<size_t>(newest.parameters().replication(), members.size());
   keep({id, runtime_.now.at + request_timeout(view), std::move(write), std::move(members),
         membership::majority_of(owners)});
+}
+
+void StandIns::await_majority(RoundId id, const Round& round, pb::KeptWrite write) {
+  const Quorum majority = round.majority();
+  if (!majority.is_met_by(round.possible()) || runtime_.is_large(write.record().size()) ||
+      awaited_.size() == kAwaitedMax) {
+    return keep_once(std::move(write));
+  }
+  std::vector<NodeId> owners(std::bit_width(round.all()));
+  for_each_of(round.all(), [&](uint32_t owner) { owners[owner] = round.link(owner).member; });
+  awaited_[id] = {std::move(write), majority, std::move(owners), round.answered,
+                  runtime_.deadlines.set(runtime_.now.at + kMajorityWait, *this, kAwaitedBit | id)};
+}
+
+void StandIns::on_stored(RoundId id, NodeId owner) {
+  const auto at = awaited_.find(id);
+  if (at == awaited_.end()) return;
+  Awaited& awaited = at->second;
+  for (size_t bit = 0; bit < awaited.owners.size(); ++bit) {
+    if (awaited.owners[bit] == owner) awaited.stored |= 1u << bit;
+  }
+  if (!awaited.majority.is_met_by(awaited.stored)) return;
+  runtime_.deadlines.cancel(awaited.timer);
+  awaited_.erase(at);
+}
+
+void StandIns::keep_once(pb::KeptWrite write) {
+  const ClusterView& view = *cluster_.view;
+  std::vector<NodeId> members = members_of(view.topology().body(), write.partition());
+  if (!membership::is_dataless(*cluster_.named_in_topology(cluster_.self))) {
+    std::erase(members, cluster_.self);
+    members.insert(members.begin(), cluster_.self);
+  }
+  if (members.empty()) return;
+  keep({std::nullopt, runtime_.now.at + request_timeout(view), std::move(write), std::move(members),
+        1});
 }
 
 void StandIns::keep(Order order) {
@@ -86,6 +120,8 @@ void StandIns::on_reply(const pb::Envelope& message) {
 }
 
 void StandIns::on_deadline(uint64_t cookie) {
+  if ((cookie & kAwaitedBit) != 0)
+    return keep_once(std::move(awaited_.extract(cookie & ~kAwaitedBit).mapped().write));
   Running& running = running_.at(cookie);
   if (runtime_.now.at >= running.order.deadline) {
     return end(cookie,
@@ -101,7 +137,7 @@ void StandIns::on_deadline(uint64_t cookie) {
 void StandIns::end(uint64_t operation, Reply reply) {
   const Running ended = std::move(running_.extract(operation).mapped());
   runtime_.deadlines.cancel(ended.timer);
-  runtime_.answer(ended.order.id, std::move(reply), ended.order.deadline);
+  if (ended.order.id) runtime_.answer(*ended.order.id, std::move(reply), ended.order.deadline);
 }
 
 }  // namespace torc::node

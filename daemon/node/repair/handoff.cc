@@ -30,8 +30,11 @@ void Handoff::set_kept_hlc(uint64_t hlc) {
 }
 
 void Handoff::follow_up() {
-  if (kept_.empty() || log_.old_until() == log_.next()) return;
-  if (!disk_.has_lost_writes && !cluster_.named_in_topology(cluster_.self)->out()) return;
+  const bool is_restored = disk_.has_lost_writes;
+  if (kept_.empty() || (is_restored ? log_.restored_until() : log_.old_until()) == log_.next())
+    return;
+  if (!is_restored && !cluster_.named_in_topology(cluster_.self)->out()) return;
+  if (is_restored) log_.set_restored_until(log_.next());
   log_.set_old_until(log_.next());
   runtime_.submit(*this, kNoted, storage::WriteMeta{.values = {encode_log()}});
 }
@@ -189,7 +192,7 @@ void Handoff::hand_over(const storage::ReadMetaResult& read) {
                                         .context = {},
                                         .is_oversize = true,
                                         .sent = std::string(record->causal),
-                                        .is_stale = reading_[i] < log_.old_until()});
+                                        .is_stale = reading_[i] < log_.restored_until()});
       continue;
     }
     PutRequest request;

@@ -8,7 +8,8 @@
 // this disk went back in time: the write has then most likely been handed over before, and is
 // dropped. Likewise if this daemon was out: its other keepers have had the time for that.
 //
-// Updates of a causal key replace only what they have seen, so each one is handed over.
+// Updates of a causal key replace only what they have seen, so each one is handed over, also after
+// this daemon was out: a sibling too many is better than a lost one.
 //
 // A daemon that leaves the cluster does not wait for the owners: other members take over what it
 // keeps. Driven by its Node.
