@@ -46,6 +46,9 @@ class Rules {
   std::optional<Step> next() const {
     std::optional<Step> best;
     for (Step& step : candidates()) {
+      // The guards look at all members, and a lost rack makes a candidate of each of its own.
+      const bool may_win = !best || step.due_in == Duration(0) || rank(step) < rank(*best);
+      if (!may_win) continue;
       step.steering.epoch = view_.epoch();
       step.held_by = guard_before(step);
       if (step.is_ready()) check_result(step);
