@@ -121,12 +121,17 @@ class Run:
         return operations
 
     def check_topology(self):
-        """`torc check`, after the last fault."""
-        if self.cluster.up():
+        """`torc check`, after the last fault. The alarms about its bad links take a while to end."""
+        deadline = time.monotonic() + SETTLE_SECONDS
+        while self.cluster.up():
             tool = self.cluster.tool("check")
             words = tool.communicate()[0].strip()
-            if tool.returncode != 0:
+            if tool.returncode == 0:
+                break
+            if time.monotonic() > deadline:
                 self.problems.append(("topology", words))
+                break
+            time.sleep(1)
         self.problems += [("topology", each) for each in self.observer.forks]
 
     def _wait(self, condition, words):

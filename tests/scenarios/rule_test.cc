@@ -206,14 +206,16 @@ TEST_CASE("rules: a copy of one owner would miss what the others were told") {
       CHECK(answer == "OK");
     }
     story.run_for(seconds(10));  // until what stands before the cut is lost
+    story.heal_network();
+    story.isolate(0);  // if it were known dead at once, n3 would not be let in
     story.crash(0);
     story.crash(2);
-    story.heal_network();
     story.set_up_anew(2, true);
     story.start(2);
     story.run_for(seconds(60));
     size_t stale = 0;
     for (const auto& [key, answer] : story.ask_all(1, get_request)) stale += answer == "first";
+    story.heal_network();
     story.start(0);
     story.settle();
     for (const auto& [key, answer] : story.ask_all(1, get_request)) stale += answer != "late";

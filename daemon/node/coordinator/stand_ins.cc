@@ -4,6 +4,14 @@
 #include <utility>
 
 namespace torc::node {
+namespace {
+
+// A new member that is cut off for a minute is dropped, with all that it keeps.
+bool may_be_dropped(const ClusterView& view, NodeId member) {
+  return view.topology().find(member)->role() == pb::JOINING;
+}
+
+}  // namespace
 
 std::vector<NodeId> StandIns::members_of(const pb::TopologyBody& topology,
                                          uint32_t partition) const {
@@ -22,8 +30,8 @@ std::vector<NodeId> StandIns::for_partition(uint32_t partition) const {
   const ClusterView& view = *cluster_.view;
   std::vector<NodeId> members = members_of(view.topology().body(), partition);
   std::erase_if(members, [&](NodeId id) {
-    return !cluster_.is_live(id) || contains(view.owners(partition), id) ||
-           contains(view.next_owners(partition), id);
+    return !cluster_.is_live(id) || may_be_dropped(view, id) ||
+           contains(view.owners(partition), id) || contains(view.next_owners(partition), id);
   });
   return members;
 }
@@ -73,6 +81,7 @@ void StandIns::keep_once(pb::KeptWrite write) {
     std::erase(members, cluster_.self);
     members.insert(members.begin(), cluster_.self);
   }
+  std::erase_if(members, [&](NodeId id) { return may_be_dropped(view, id); });
   if (members.empty()) return;
   keep({std::nullopt, runtime_.now.at + request_timeout(view), std::move(write), std::move(members),
         1});

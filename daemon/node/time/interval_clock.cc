@@ -7,6 +7,8 @@
 namespace torc::node {
 namespace {
 
+constexpr size_t kFewVoters = 16;
+
 bool is_time(int64_t ms) {
   constexpr int64_t kMsMax = (int64_t{1} << 48) - 1;  // as far as the HLC reaches
   return ms > 0 && ms <= kMsMax;
@@ -62,9 +64,10 @@ void IntervalClock::start() {
 }
 
 void IntervalClock::on_view_changed() {
-  if (!rounds_.empty() &&
-      rounds_.back().members == membership::electorate(cluster_.view->topology()))
-    return;
+  const std::vector<NodeId> members = membership::electorate(cluster_.view->topology());
+  if (!rounds_.empty() && rounds_.back().members == members) return;
+  // While many join, each daemon would ping all of them with each epoch.
+  if (members.size() > kFewVoters && time_.is_sure()) return;
   begin_round();
   publish();
 }
@@ -144,7 +147,13 @@ void IntervalClock::on_gossip(const pb::Envelope& message) {
     const TimeInterval told = ahead_of(told_ms, message.cluster_width_ms());
     own = own.value_or(told).clamp(told);
   }
-  clamp_to_median(*round);
+  // Among many voters, a median for each answer would take long.
+  const size_t heard = round->clocks.size();
+  const size_t voters = round->members.size();
+  if (heard % (voters / kFewVoters + 1) == 0 || heard == membership::majority_of(voters) ||
+      heard == voters) {
+    clamp_to_median(*round);
+  }
   publish();
 }
 
