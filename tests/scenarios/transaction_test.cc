@@ -56,8 +56,10 @@ struct TransactionStory : Story {
     REQUIRE(is_far_enough());
   }
   void lock_both_and_die(node::Request request) {
+    network().cut(0, 2);  // only a majority gets the intents
     begin(std::move(request), [this] { return is_locked(1, "a") && is_locked(1, "b"); });
     crash(0);
+    heal_network();
     REQUIRE_FALSE(has_commit(1));
   }
   void commit_and_die(node::Request request) {
