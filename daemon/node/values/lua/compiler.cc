@@ -87,13 +87,27 @@ Compiled compile_anew(Snapshot& snapshot, std::string_view script) {
   return compiled;
 }
 
+void make_image(Snapshot& snapshot, Compiled& compiled) {
+  // Smaller ones load in the time that the image would save, and larger ones do not fit.
+  constexpr size_t kBytecodeMin = 4 << 10;
+  constexpr size_t kBytecodeMax = 128 << 10;
+  const std::string& bytecode = compiled.bytecode;
+  if (bytecode.size() < kBytecodeMin || bytecode.size() > kBytecodeMax) return;
+  const Sandbox sandbox(snapshot, compiled.work);
+  if (luaL_loadbuffer(sandbox.state(), bytecode.data(), bytecode.size(), kChunkName) == 0)
+    compiled.image = snapshot.capture();
+  if (!compiled.image.empty()) std::string().swap(compiled.bytecode);
+}
+
 }  // namespace
 
 const Compiled& Compiler::compile(std::string_view script) {
   if (const auto found = known_.find(script); found != known_.end()) return found->second;
   Compiled compiled = compile_anew(snapshot_, script);
   if (!compiled.error.empty()) return refused_ = std::move(compiled);
-  const size_t bytes = kEntryBytes + script.size() + compiled.bytecode.size();
+  make_image(snapshot_, compiled);
+  const size_t bytes =
+      kEntryBytes + script.size() + compiled.bytecode.size() + compiled.image.size();
   // The scripts that are still in use come back at the price of one compilation each.
   if (bytes_ + bytes > kCompiledBytesMax) {
     known_.clear();

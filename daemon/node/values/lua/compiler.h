@@ -13,12 +13,13 @@
 
 namespace torc::node::lua {
 
-// Of texts and their bytecode. One script can exceed it.
-constexpr size_t kCompiledBytesMax = 4 << 20;
+// Of texts and what is made of them. One script can exceed it.
+constexpr size_t kCompiledBytesMax = 8 << 20;
 
 struct Compiled {
   std::string error{};  // for the client; empty if it compiles
   std::string bytecode{};
+  Image image{};  // in its place: a state that has loaded it, which is quicker to copy than to make
   bool is_read_only = false;
   uint64_t work = 0;  // that compiling it takes
 };

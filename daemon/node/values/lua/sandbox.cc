@@ -25,12 +25,14 @@ static_assert(kWorkMax == 25'000'000 && kNsPerWork == 20 && kMemoryBytesMax == 6
 }  // namespace
 
 Sandbox::Sandbox(Snapshot& snapshot, uint64_t& work, uint64_t work_max, uint64_t* random,
-                 void* owner)
+                 void* owner, const Image& image)
     : snapshot_(snapshot),
       work_(work),
       work_limit_(work + work_max),
       random_(random),
-      owner_(owner) {
+      owner_(owner),
+      bytes_(std::max(snapshot.bytes(), image.size())),
+      state_(snapshot.open(allocate, this, image)) {
   work_ += kInstructionsPerLook;  // those behind the last look
   lua_sethook(state_, look, LUA_MASKCOUNT, kInstructionsPerLook);
 }

@@ -27,7 +27,7 @@ class Sandbox {
   // Adds to `work`, by up to `work_max`. `random` is the state of next_random(). It and `owner` are
   // for the functions that a script calls.
   Sandbox(Snapshot& snapshot, uint64_t& work, uint64_t work_max = kWorkMax,
-          uint64_t* random = nullptr, void* owner = nullptr);
+          uint64_t* random = nullptr, void* owner = nullptr, const Image& image = {});
   ~Sandbox();
   Sandbox(const Sandbox&) = delete;
   Sandbox& operator=(const Sandbox&) = delete;
@@ -68,10 +68,10 @@ class Sandbox {
   uint64_t timed_at_ = work_;           // the work when the time was counted last
   uint64_t* const random_;
   void* const owner_;
-  size_t bytes_ = snapshot_.bytes();
+  size_t bytes_;
   std::optional<std::span<char>> shielded_input_;
   const char* limit_met_ = nullptr;
-  lua_State* const state_ = snapshot_.open(allocate, this);
+  lua_State* const state_;
 };
 
 inline void charge(lua_State* state, uint64_t work) {

@@ -30,7 +30,7 @@ class Run {
     }
   }
 
-  Run(Snapshot& snapshot, const pb::AtomicStep& step, Keyspace& keyspace)
+  Run(Snapshot& snapshot, const Image& image, const pb::AtomicStep& step, Keyspace& keyspace)
       : step_(step),
         keyspace_(keyspace),
         words_(step.value()),
@@ -40,7 +40,7 @@ class Run {
                 .database = Caller::of(step).database},
         published_(keyspace.publications.size()),
         sandbox_(snapshot, keyspace.work, keyspace.is_hurried ? kQuickWorkMax : kWorkMax,
-                 &caller_.random, this) {}
+                 &caller_.random, this, image) {}
 
   pb::StepOutcome run(const Compiled& script) {
     is_read_only_ = script.is_read_only || step_.is_read_only();
@@ -51,7 +51,8 @@ class Run {
     std::ranges::sort(declared_);
 
     lua_State* const state = sandbox_.state();
-    if (luaL_loadbuffer(state, script.bytecode.data(), script.bytecode.size(), kChunkName) != 0 ||
+    const std::string& code = script.bytecode;
+    if ((!code.empty() && luaL_loadbuffer(state, code.data(), code.size(), kChunkName) != 0) ||
         lua_pcall(state, 2, 0, 0) != 0) {
       error_ = "ERR " + std::string(text_at(state, -1));
     }
@@ -318,7 +319,7 @@ pb::StepOutcome run_script(const pb::AtomicStep& step, Keyspace& keyspace) {
   auto& [snapshot, compiler] = lua::of_thread();
   const lua::Compiled& script = compiler.compile(step.script());
   keyspace.work += script.work;
-  if (script.error.empty()) return lua::Run(snapshot, step, keyspace).run(script);
+  if (script.error.empty()) return lua::Run(snapshot, script.image, step, keyspace).run(script);
   refusal.set_error(script.error);
   return refusal;
 }

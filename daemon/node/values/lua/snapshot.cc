@@ -9,7 +9,7 @@
 namespace torc::node::lua {
 namespace {
 
-constexpr size_t kArenaBytes = 128 << 10;
+constexpr size_t kArenaBytes = 512 << 10;
 constexpr size_t kAlignment = alignof(std::max_align_t);
 
 }  // namespace
@@ -23,14 +23,19 @@ Snapshot::Snapshot(void (*prepare)(lua_State*)) : arena_(kArenaBytes) {
   // The next collection is then so far off that a short script meets none.
   lua_gc(state_, LUA_GCCOLLECT, 0);
   if (has_overflowed_) std::abort();  // the libraries have outgrown the arena
-  image_.assign(arena_.data(), arena_.data() + used_);
+  image_ = capture();
 }
 
-lua_State* Snapshot::open(lua_Alloc allocate, void* owner) {
+Image Snapshot::capture() const {
+  return has_overflowed_ ? Image() : Image(arena_.data(), arena_.data() + used_);
+}
+
+lua_State* Snapshot::open(lua_Alloc allocate, void* owner, const Image& image) {
   assert(!is_open_);
   is_open_ = true;
-  std::ranges::copy(image_, arena_.begin());
-  used_ = image_.size();
+  const Image& opened = image.empty() ? image_ : image;
+  std::ranges::copy(opened, arena_.begin());
+  used_ = opened.size();
   lua_setallocf(state_, allocate, owner);
   return state_;
 }

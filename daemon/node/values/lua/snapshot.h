@@ -9,6 +9,8 @@
 
 namespace torc::node::lua {
 
+using Image = std::vector<std::byte>;  // of the beginning of an arena
+
 class Snapshot {
  public:
   // `prepare` fills the new state and its stack. It must leave nothing there that owns other
@@ -17,8 +19,11 @@ class Snapshot {
   Snapshot(const Snapshot&) = delete;
   Snapshot& operator=(const Snapshot&) = delete;
 
-  // The state as it was prepared, which calls `allocate` from now on. REQUIRES: it is not open.
-  lua_State* open(lua_Alloc allocate, void* owner);
+  // The state as it was prepared, or as `image` has it. It calls `allocate` from now on. REQUIRES:
+  // it is not open; the image is empty, or of this snapshot.
+  lua_State* open(lua_Alloc allocate, void* owner, const Image& image);
+  // Of the state as it is now; empty if that has outgrown the arena.
+  Image capture() const;
   void close();
 
   // For that `allocate`, with the meaning of lua_Alloc. A short script finds all it needs in the
@@ -34,7 +39,7 @@ class Snapshot {
   size_t used_ = 0;
   bool has_overflowed_ = false;
   bool is_open_ = false;
-  std::vector<std::byte> image_;  // of the arena's beginning
+  Image image_;
   lua_State* state_ = nullptr;
 };
 

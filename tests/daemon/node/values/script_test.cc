@@ -129,6 +129,18 @@ TEST_CASE("script: it is compiled once, and compiled ones take bounded memory") 
   }
 }
 
+TEST_CASE("script: a long one is kept as a state that has loaded it, and each run begins anew") {
+  std::string script = "local runs = 0 string.seen = (string.seen or 0) + 1\n";
+  for (int i = 0; i < 1000; ++i) script += "runs = runs + " + std::to_string(i) + "\n";
+  script += "return {runs, string.seen}";
+  lua::Snapshot snapshot([](lua_State*) {});
+  CHECK_FALSE(lua::Compiler(snapshot).compile(script).image.empty());
+  for (int run = 0; run < 3; ++run) {
+    Keyspace keyspace;
+    CHECK(run_script(sim::script_step(script), keyspace).value() == "*2\r\n:499500\r\n:1\r\n");
+  }
+}
+
 TEST_CASE("script: a mistyped flag is refused, and the first line may end in CRLF") {
   const std::string write = "\nreturn redis.call('INCR', KEYS[1])";
   AtomicState state;
