@@ -10,6 +10,7 @@ namespace {
 constexpr char kDecisionKind = 'D';
 constexpr char kPageKind = 'P';
 constexpr size_t kPlacedBytesMin = kReservedPrefix.size() + 1 + sizeof(uint32_t) + 16;
+constexpr size_t kNumberAt = kPlacedBytesMin - sizeof(uint64_t);
 
 std::string begin_placed(char kind, uint32_t partition, size_t more_bytes) {
   std::string key;
@@ -65,12 +66,15 @@ Generation generation_of_page(std::string_view key) {
           std::string(key.substr(kPlacedBytesMin))};
 }
 
+uint64_t number_of_page(std::string_view key) {
+  assert(is_page_key(key));
+  return FixedReader(key.substr(kNumberAt)).take<uint64_t>();
+}
+
 std::string neighbours_of_page(std::string_view key) {
   constexpr uint64_t kNeighbours = 64;
-  assert(is_page_key(key));
-  constexpr size_t kNumberAt = kPlacedBytesMin - sizeof(uint64_t);
   std::string name(key.substr(0, kNumberAt));
-  append_fixed(name, FixedReader(key.substr(kNumberAt)).take<uint64_t>() / kNeighbours);
+  append_fixed(name, number_of_page(key) / kNeighbours);
   return name;
 }
 

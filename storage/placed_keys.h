@@ -34,6 +34,8 @@ std::string page_key(const Generation& generation, uint64_t number);
 bool is_page_key(std::string_view key);
 // REQUIRES: is_page_key(key).
 Generation generation_of_page(std::string_view key);
+// REQUIRES: is_page_key(key).
+uint64_t number_of_page(std::string_view key);
 // A key that stands for this page and 63 others of its generation. They share its position, so that
 // a scan passes them with one seek. REQUIRES: is_page_key(key).
 std::string neighbours_of_page(std::string_view key);

@@ -75,7 +75,9 @@ namespace torc::node {
 class Node::Impl final : public TopologyHooks, public MissedWrites {
  public:
   Impl(NodeConfig config, Env& env)
-      : config_(std::move(config)), runtime_(env, config_, cluster_, time_, disk_) {}
+      : config_(std::move(config)), runtime_(env, config_, cluster_, time_, disk_) {
+    replica_.on_page = std::bind_front(&Coordinator::on_page, &coordinator_);
+  }
 
   void start() {
     started_ = runtime_.now.at;

@@ -7,6 +7,7 @@
 #include "daemon/node/coordinator/request_rules.h"
 #include "daemon/node/values/steps.h"
 #include "storage/fixed_bytes.h"
+#include "storage/placed_keys.h"
 
 namespace torc::node {
 
@@ -221,6 +222,11 @@ void Coordinator::on_reply(const pb::Envelope& message) {
     attempt->on_answer(from, head, record, reply);
     settle(head.round & ((1u << Attempt::kSlotBits) - 1));
   }
+}
+
+void Coordinator::on_page(std::string_view key, std::string_view bytes) {
+  context_.page_cache->offer(storage::generation_of_page(key).id, storage::number_of_page(key),
+                             bytes);
 }
 
 void Coordinator::on_liveness_changed() {

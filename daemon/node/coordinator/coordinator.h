@@ -31,6 +31,8 @@ class Coordinator final : public Part {
   bool serve_requesters();
 
   void on_reply(const pb::Envelope& message);
+  // This daemon stores it as an owner.
+  void on_page(std::string_view key, std::string_view bytes);
   void on_deadline(uint64_t cookie) override;
   void on_view_changed() { for_each(&Attempt::on_view_changed); }
   void on_doubt_changed() { for_each(&Attempt::on_doubt_changed); }

@@ -21,6 +21,7 @@ size_t cached_bytes_of(const PageBytes& page) {
 
 PageBytes PageCache::find(const storage::PageId& id) {
   const std::scoped_lock lock(mutex_);
+  used_generations_.at(id.generation % used_generations_.size()) = id.generation;
   const uint64_t place = cache_place_of(id);
   auto at = recent_.find(place);
   if (at == recent_.end()) {
@@ -44,6 +45,14 @@ void PageCache::add(const storage::PageId& id, PageBytes bytes) {
   Entry& entry = recent_[cache_place_of(id)];
   recent_bytes_ += cached_bytes_of(bytes) - cached_bytes_of(entry.bytes);
   entry = {id, std::move(bytes)};
+}
+
+void PageCache::offer(uint64_t generation, uint64_t number, std::string_view bytes) {
+  {
+    const std::scoped_lock lock(mutex_);
+    if (used_generations_.at(generation % used_generations_.size()) != generation) return;
+  }
+  add({generation, number, storage::page_checksum(bytes)}, std::make_shared<std::string>(bytes));
 }
 
 std::optional<std::string_view> PageSet::find(std::string_view key, const storage::PageId& id) {

@@ -2,6 +2,7 @@
 // run. A page is known by its checksum, so no copy is ever out of date. Pure.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -28,6 +29,9 @@ class PageCache {
   // Null if it is not here.
   PageBytes find(const storage::PageId& id);
   void add(const storage::PageId& id, PageBytes bytes);
+  // A page that this daemon stores as an owner. It is kept if its collection was in use here
+  // lately, which spares the next run a fetch.
+  void offer(uint64_t generation, uint64_t number, std::string_view bytes);
 
  private:
   struct Entry {
@@ -43,6 +47,7 @@ class PageCache {
   Table recent_;
   Table earlier_;
   size_t recent_bytes_ = 0;
+  std::array<uint64_t, 61> used_generations_{};  // by their remainder
 };
 
 class PageSet final : public storage::PageSource {

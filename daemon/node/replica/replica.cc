@@ -5,6 +5,7 @@
 
 #include "daemon/node/base/key_hash.h"
 #include "daemon/node/base/key_log.h"
+#include "storage/placed_keys.h"
 #include "storage/reconcile.h"
 
 namespace torc::node {
@@ -257,6 +258,8 @@ void Replica::store(const Entry& entry, Stores& stores, storage::MergeRecords& m
   }
   ++writes_[store.partition % writes_.size()];
   ++runtime_.metrics.replica_merges;
+  if (is_weak && on_page && !record->tombstone && storage::is_page_key(entry.key))
+    on_page(entry.key, record->value);
   guard_.take_room(entry.record.size());
   if (merges.merges.empty()) {
     constexpr size_t kUsualKeys = 16;

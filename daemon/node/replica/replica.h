@@ -5,6 +5,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <string_view>
@@ -46,6 +47,9 @@ class Replica final : public Part {
   void on_disk_space();
   void on_deadline(uint64_t cookie) override;
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
+
+  // Gets the key and the bytes of each page of a collection that it is about to store.
+  std::function<void(std::string_view, std::string_view)> on_page;
 
   // Changes when a write enters the partition's queue, and when it is done.
   uint32_t writes_of(uint32_t partition) const { return writes_[partition % writes_.size()]; }

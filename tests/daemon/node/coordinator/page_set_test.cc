@@ -52,6 +52,15 @@ TEST_CASE("page cache: it keeps what is used, within its bytes") {
   CHECK(cache.find({2, 0, 0}) == nullptr);
 }
 
+TEST_CASE("page cache: of the pages that an owner stores, it keeps those of collections in use") {
+  PageCache cache(1 << 20);
+  const uint64_t checksum = storage::page_checksum("page");
+  CHECK(cache.find({1, 0, 0}) == nullptr);
+  for (const uint64_t generation : {1, 2}) cache.offer(generation, 5, "page");
+  CHECK(cache.find({1, 5, checksum}) != nullptr);
+  CHECK(cache.find({2, 5, checksum}) == nullptr);
+}
+
 TEST_CASE("page set: it notes once each page that it lacks") {
   PageCache cache(1 << 20);
   cache.add({1, 1, 0}, page_of("cached"));
