@@ -2,7 +2,6 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
-#include <array>
 #include <string>
 
 #include "storage/placed_keys.h"
@@ -50,29 +49,6 @@ TEST_CASE("large collections: the lists of the simulator have three levels") {
   const auto read = std::get<node::GetReply>(*story.get(0, "list"));
   bool is_damaged = false;
   CHECK(storage::tree::Root::parse(read.value(), is_damaged).node.height >= 2);
-}
-
-TEST_CASE("large collections: a quick read that waits for another sees what came between them") {
-  WriteStory story;
-  const auto length = [&] {
-    node::Request read = calls_on({"list"}, {{"LLEN", "list"}});
-    std::get<node::AtomicRequest>(read).is_quick_read = true;
-    return story.begin(WriteStory::kX, read);
-  };
-  std::vector<pb::Envelope> replies;
-  story.node(WriteStory::kX).set_sieve([&](const pb::Envelope& message) {
-    if (message.has_batch_reply()) replies.push_back(message);
-    return message.has_batch_reply();
-  });
-  const auto first = length();
-  REQUIRE(story.run_until([&] { return replies.size() >= 2; }, seconds(1)));
-  REQUIRE(story.run(WriteStory::kY, calls_on({"list"}, {{"RPUSH", "list", "a"}})) == "1");
-  const std::array later{length(), length()};
-  story.run_for(std::chrono::milliseconds(1));
-  story.node(WriteStory::kX).set_sieve({});
-  for (const pb::Envelope& reply : replies) story.node(WriteStory::kX).hand_over(reply);
-  CHECK(story.await(first) == "0");
-  for (const auto& answer : later) CHECK(story.await(answer) == "1");
 }
 
 TEST_CASE(

@@ -136,11 +136,10 @@ void TransactionWorkload::append_and_read(size_t i) {
 
 void TransactionWorkload::read_list(size_t i, const std::string& key) {
   const size_t id = history_.begin({{key}});
-  node::Request read = request_on({key}, {call_step({"LRANGE", key, "0", "-1"})});
-  std::get<node::AtomicRequest>(read).is_quick_read = random_.chance(800'000);
-  send(i, std::move(read), [this, id, key](const node::Reply* reply, bool) {
-    if (reply != nullptr) history_.end(id, {{key, "", list_in(*reply, 0)}});
-  });
+  send(i, request_on({key}, {call_step({"LRANGE", key, "0", "-1"})}),
+       [this, id, key](const node::Reply* reply, bool) {
+         if (reply != nullptr) history_.end(id, {{key, "", list_in(*reply, 0)}});
+       });
 }
 
 Words TransactionWorkload::list_in(const node::Reply& reply, size_t step) {

@@ -150,7 +150,6 @@ struct AtomicRequest {
   Level level{};  // a majority at least, but for a single read
   Chain chain{};
   bool is_single_read = false;  // of a client, outside MULTI and scripts
-  bool is_quick_read = false;   // and touches few elements, so others may wait for it
   Withdrawal withdrawal{};
 
   static constexpr size_t kStepBytes = 256;  // of memory, about, beside its values

@@ -22,7 +22,7 @@ void Attempt::enqueue(Command&& command) {
 }
 
 void Attempt::add(Command&& command, Mode mode) {
-  assert(is_idle() || mode_ == mode);
+  assert(is_idle() || (mode == Mode::kWrite && mode_ == mode));
   enqueue(std::move(command));
   if (!is_idle()) return;
   mode_ = mode;
@@ -350,11 +350,9 @@ void Attempt::go_on_with_ballot() {
     return start_round();
   }
   is_steady_ = false;
-  for (Command& command : std::span(commands_).first(taken_)) {
-    command.deadline = std::max(command.deadline, extended_until_);
-    deliver(command, {.way = Outcome::Way::kNeedsBallot});
-  }
-  end(taken_);
+  commands_.front().deadline = std::max(commands_.front().deadline, extended_until_);
+  deliver(commands_.front(), {.way = Outcome::Way::kNeedsBallot});
+  end(1);
 }
 
 void Attempt::fail(const ErrorReply& error) {

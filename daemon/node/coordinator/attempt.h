@@ -29,7 +29,7 @@ class Attempt {
         round_(context.runtime, context.cluster, context.links, context.redialer) {}
 
   // The first command begins it. Further ones wait for their turn; REQUIRES: they are on the same
-  // key, and have the same mode.
+  // key, and both modes are kWrite.
   void add(Command&& command, Mode mode);
   // Likewise, but an idle one waits for begin_in(); `group` may be null.
   void enqueue(Command&& command);

@@ -13,18 +13,6 @@ namespace torc::node {
 
 using Mode = Attempt::Mode;
 
-namespace {
-
-// Quick reads of one collection share an attempt, so its root is fetched once. 0: it is none.
-uint64_t line_of_reads(const Command& command, Mode mode) {
-  const auto* const read = command.as<AtomicRequest>();
-  const bool shares = read != nullptr && read->is_quick_read && mode == Mode::kRead &&
-                      command.reads == nullptr && read->level == Level();
-  return shares ? KeyHash()(read->key) << 2 | 1 : 0;
-}
-
-}  // namespace
-
 // Rounds count from a random number on, so that a reply from before a restart matches none.
 Coordinator::Coordinator(Runtime& runtime, const ClusterState& cluster, const TimeState& time,
                          const HealthState& health, const DiskState& disk, ClockKeeper& clock,
@@ -125,11 +113,10 @@ uint64_t Coordinator::line_of(Command& command) const {
 void Coordinator::add(Command&& command, Mode mode) {
   uint32_t slot = 0;
   // A transaction has a ballot of its own, and waits at the owners.
-  const bool is_in_line = mode == Mode::kWrite && command.as<AskRequest>() == nullptr;
-  const uint64_t line = is_in_line ? line_of(command) : line_of_reads(command, mode);
-  if (line == 0) {
+  if (mode != Mode::kWrite || command.as<AskRequest>() != nullptr) {
     slot = take_slot();
   } else {
+    const uint64_t line = line_of(command);
     const auto [at, is_new] = lines_.try_emplace(line);
     const bool joins = !is_new && attempts_[at->second].key() == command.key();
     slot = joins ? at->second : take_slot();

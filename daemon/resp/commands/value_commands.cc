@@ -176,7 +176,6 @@ void request_command(const Command& command, const Arguments& arguments, node::L
   auto& read = std::get<node::AtomicRequest>(action.request);
   read.level = connection.read_level;
   read.is_single_read = true;
-  read.is_quick_read = command.flags.ends_with("fast");
 }
 
 // The number of keys; without a result the action holds the error.
