@@ -9,6 +9,8 @@
 namespace torc::sim {
 namespace {
 
+constexpr Duration kHeldUp = std::chrono::seconds(1);
+
 std::string cart_of(size_t key) {
   return "cart" + std::to_string(key);
 }
@@ -82,6 +84,12 @@ void CausalWorkload::read(size_t i, size_t key, size_t client) {
     }
     ++reads_;
     history_.read(cart_of(key), began_at, got->values);
+    // A weak write that was held up is refused, and then counts once more with a majority.
+    for (const std::string& value : got->values) {
+      const auto open = open_weak_values_.find(value);
+      if (open != open_weak_values_.end() && cluster_.now() - open->second > kHeldUp)
+        history_.let_return(value);
+    }
     // It may show a majority's write that has yet to try again, under another version.
     for (const std::string& value : got->values) {
       if (began_at == 0 && !weak_values_.contains(value)) history_.let_return(value);
@@ -116,13 +124,15 @@ void CausalWorkload::write(size_t i, size_t key, size_t client) {
       request.values.push_back("c" + std::to_string(++values_));
       ids.push_back(history_.begin_write(request.key, request.values.back(), seen));
       if (is_weak) weak_values_.insert(request.values.back());
+      if (is_weak) open_weak_values_[request.values.back()] = cluster_.now();
     } while (random_.chance(100'000));
   }
   ++running_;
   const WeakWrite weak{ids, request.level.kind, i, cluster_.node(i).life(),
                        destroyed_ ? destroyed_() : 0};
-  cluster_.submit(i, std::move(request), [this, weak, client, is_weak](const node::Reply* reply) {
+  cluster_.submit(i, request, [=, this](const node::Reply* reply) {
     --running_;
+    for (const std::string& value : request.values) open_weak_values_.erase(value);
     const bool is_done = hear_write(weak.ids, reply);
     if (is_done && is_weak) weak_writes_.push_back(weak);
     if (is_done && !is_weak) {

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -23,7 +24,7 @@ class CausalWorkload {
   CausalWorkload(Cluster& cluster, size_t clients, Random random)
       : cluster_(cluster), clients_(clients), random_(random) {}
 
-  // Members go out, and machines die for good; `destroyed` counts these.
+  // Members lose partitions, and machines die for good; `destroyed` counts these.
   void expect_attrition(std::function<uint64_t()> destroyed) { destroyed_ = std::move(destroyed); }
   void start();
   // Begins no more requests.
@@ -71,6 +72,7 @@ class CausalWorkload {
   Random random_;
   CausalHistory history_;
   std::set<std::string> weak_values_;
+  std::map<std::string, Instant> open_weak_values_;  // since when their writes have been running
   std::vector<WeakWrite> weak_writes_;  // they count as acknowledged from read_all() on
   std::function<uint64_t()> destroyed_;
   uint64_t values_ = 0;

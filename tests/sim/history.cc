@@ -81,7 +81,9 @@ void History::read(OperationId id, storage::Version version, uint64_t changed,
     if (changed < floor.fresh_from)
       return fail(describe(id) + " found a value that was gone before it began");
     check_value(id, version, *value);
-    key.seen.value = std::max(key.seen.value, changed);
+    if (!violation_.empty()) return;
+    if (!operations_[writers_.at(std::string(*value))].is_weak)
+      key.seen.value = std::max(key.seen.value, changed);
   } else if (key.open_ends == 0 && key.last_end < floor.value) {
     return fail(describe(id) + " found nothing where a value had been put to stay");
   }

@@ -24,6 +24,10 @@ class History {
   // An operation that is never ended has an unknown outcome: it may have taken effect, now or
   // later. REQUIRES: `value` was never put before.
   OperationId begin_put(std::string_view key, std::string_view value, bool expires = false);
+  // A weak write can be undone by whatever runs beside it, until its owner has handed it over.
+  void begin_weak_put(std::string_view key, std::string_view value) {
+    operations_[begin_put(key, value)].is_weak = true;
+  }
   OperationId begin_delete(std::string_view key);
   OperationId begin_get(std::string_view key);
   // EXPIRE or PERSIST: from now on any value of the key may end.
@@ -73,6 +77,7 @@ class History {
     bool ends = false;
     bool refused = false;
     bool was_read = false;
+    bool is_weak = false;
   };
 
   OperationId begin(Kind kind, std::string_view key, bool ends);

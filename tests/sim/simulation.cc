@@ -149,6 +149,7 @@ class Run {
   // While clients work on.
   void change_topology() {
     workload_.start();
+    causal_.expect_attrition([] { return uint64_t{0}; });
     causal_.start();
     atomic_.start();
     transactions_.start();

@@ -85,7 +85,7 @@ void Workload::ask_put(size_t i, const std::string& key, size_t client) {
 }
 
 void Workload::ask_sloppy_put(size_t i, const std::string& key, std::string value, size_t client) {
-  history_.begin_put(key, value);
+  history_.begin_weak_put(key, value);
   node::PutRequest request;
   request.key = key;
   request.value = std::move(value);
