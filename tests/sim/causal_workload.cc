@@ -9,8 +9,6 @@
 namespace torc::sim {
 namespace {
 
-constexpr Duration kHeldUp = std::chrono::seconds(1);
-
 std::string cart_of(size_t key) {
   return "cart" + std::to_string(key);
 }
@@ -84,11 +82,9 @@ void CausalWorkload::read(size_t i, size_t key, size_t client) {
     }
     ++reads_;
     history_.read(cart_of(key), began_at, got->values);
-    // A weak write that was held up is refused, and then counts once more with a majority.
+    // A weak write that is held up may be refused, and then count once more with a majority.
     for (const std::string& value : got->values) {
-      const auto open = open_weak_values_.find(value);
-      if (open != open_weak_values_.end() && cluster_.now() - open->second > kHeldUp)
-        history_.let_return(value);
+      if (open_weak_values_.contains(value)) history_.let_return(value);
     }
     // It may show a majority's write that has yet to try again, under another version.
     for (const std::string& value : got->values) {
@@ -124,7 +120,7 @@ void CausalWorkload::write(size_t i, size_t key, size_t client) {
       request.values.push_back("c" + std::to_string(++values_));
       ids.push_back(history_.begin_write(request.key, request.values.back(), seen));
       if (is_weak) weak_values_.insert(request.values.back());
-      if (is_weak) open_weak_values_[request.values.back()] = cluster_.now();
+      if (is_weak) open_weak_values_.insert(request.values.back());
     } while (random_.chance(100'000));
   }
   ++running_;

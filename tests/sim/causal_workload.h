@@ -6,7 +6,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -72,8 +71,8 @@ class CausalWorkload {
   Random random_;
   CausalHistory history_;
   std::set<std::string> weak_values_;
-  std::map<std::string, Instant> open_weak_values_;  // since when their writes have been running
-  std::vector<WeakWrite> weak_writes_;  // they count as acknowledged from read_all() on
+  std::set<std::string> open_weak_values_;  // whose writes are running
+  std::vector<WeakWrite> weak_writes_;      // they count as acknowledged from read_all() on
   std::function<uint64_t()> destroyed_;
   uint64_t values_ = 0;
   uint64_t writes_ = 0;

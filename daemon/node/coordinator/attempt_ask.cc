@@ -198,7 +198,9 @@ void Attempt::conclude_heal() {
   record_ = std::move(newest.record);
   const ReplicaSet holders = newest.holders;
   const ReplicaSet failed = round_.failed;
-  begin_storing(Verb::kRepair, closed_lowest_, lacking);
+  // A page cannot go on with a ballot if one owner's fence lags. At worst it comes back as garbage.
+  begin_storing(Verb::kRepair, storage::is_page_key(key()) ? closed_highest_ : closed_lowest_,
+                lacking);
   round_.asked |= round_.answered = holders;
   round_.asked |= round_.failed = failed;
 }

@@ -68,9 +68,10 @@ void Pages::ask(uint64_t operation, Reading& reading) {
     const Duration limit = round_trips_.limit(member, now);
     usual = std::max(usual, limit);
     // A second page behind one that is still in a queue would make a slow link slower.
-    const Duration patience =
-        std::min(std::max(limit, kResendAfter), request_timeout(*cluster_.view) / 2);
-    if ((round.awaited() >> owner & 1) != 0 && now < reading.began + patience) return;
+    const Instant repeat_at =
+        std::min(std::max(reading.began, heard_at_[member]) + std::max(limit, kResendAfter),
+                 reading.began + request_timeout(*cluster_.view) / 2);
+    if ((round.awaited() >> owner & 1) != 0 && now < repeat_at) return;
     pb::Envelope message;
     pb::PageRequest& page = *message.mutable_page();
     page.set_operation(operation);
@@ -95,6 +96,7 @@ void Pages::ask(uint64_t operation, Reading& reading) {
 void Pages::on_reply(pb::Envelope& message) {
   pb::PageReply& reply = *message.mutable_page_reply();
   silent_.erase(NodeId{message.from()});
+  heard_at_[{message.from()}] = runtime_.now.at;
   const auto at = readings_.find(reply.operation());
   if (at == readings_.end()) return;
   Reading& reading = at->second;

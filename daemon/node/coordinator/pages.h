@@ -67,7 +67,8 @@ class Pages final : public Part {
   std::map<uint64_t, Reading> readings_;  // by operation
   uint64_t last_id_;
   RoundTrips round_trips_;
-  std::set<NodeId> silent_;  // were late with a page, and have sent none since
+  std::map<NodeId, Instant> heard_at_;  // their last pages
+  std::set<NodeId> silent_;             // were late with a page, and have sent none since
 };
 
 }  // namespace torc::node
