@@ -146,7 +146,7 @@ Outcome KeyReader::read(const WordViews& keys, const KeySink& sink) {
   for (size_t i = 0; i < contents.size(); ++i) {
     const KeyContent& content = contents[i];
     if (content.state == KeyState::kChanged)
-      bytes += content.bytes > 0 ? content.bytes : kAssumedKeyBytes;
+      bytes += content.bytes > 0 ? content.bytes : assumed_bytes_.value_or(kAssumedKeyBytes);
     if (bytes < kGroupBytesMax && i + 1 < contents.size()) continue;
     if (Outcome done = read_group(std::span(contents).subspan(begin, i + 1 - begin), sink); !done)
       return done;
@@ -171,6 +171,13 @@ Outcome KeyReader::read_group(std::span<KeyContent> contents, const KeySink& sin
     return one.state == KeyState::kFound && one.type == "hash";
   };
   if (Outcome found = find_field_lifetimes(keys_where(contents, is_hash)); !found) return found;
+  size_t largest = 0;
+  for (const KeyContent& content : contents) {
+    size_t bytes = content.state == KeyState::kPaged ? kAssumedKeyBytes : 0;
+    for (const std::string& element : content.elements) bytes += element.size();
+    largest = std::max(largest, bytes);
+  }
+  assumed_bytes_ = std::clamp(4 * largest, kAssumedKeyBytes / 16, kAssumedKeyBytes);
   for (KeyContent& content : contents) {
     if (Outcome given = give(content, sink); !given) return given;
   }

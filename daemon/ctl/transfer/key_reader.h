@@ -79,6 +79,7 @@ class KeyReader {
   bool may_expire_fields_ = server_ == Server::kRedis;  // until it says that it cannot
   ExpiryLead lead_;
   size_t left_out_ = 0;
+  std::optional<size_t> assumed_bytes_;  // of a key whose size is unknown, by the last group
 };
 
 // Whether the error says that the disks of a daemon cannot give what was asked for.
