@@ -1,6 +1,8 @@
 """Steps that fill a server. Small commands go through a file and `redis-cli --pipe`, large ones through one connection."""
 
 import contextlib
+import ctypes
+import functools
 import hashlib
 import itertools
 import random
@@ -20,6 +22,7 @@ TRIES_MAX = 20
 DIGITS = 14  # as in command_load
 
 _writing = threading.Lock()  # servers are filled side by side, from the same files
+_sorting = threading.Lock()
 
 
 def pipe(files: Sequence[Path], ports: Sequence[int]) -> None:
@@ -41,14 +44,24 @@ def send_large(command: bytes, connection: Connection) -> None:
     raise Failure(f"the filling is refused: {reply}")
 
 
+@functools.cache
+def in_stored_order(count: int) -> list[int]:
+    """The numbers of the names e:@k, by the hash that orders a hash or set in torc (storage/tree/layout.cc). In any other order
+    nearly each element of millions would cost a page of its own, and the filling take an hour."""
+    xxh3 = ctypes.CDLL("libxxhash.so.0").XXH3_64bits
+    xxh3.restype = ctypes.c_uint64
+    return sorted(range(count), key=lambda number: xxh3(b"e:%0*d" % (DIGITS, number), 2 + DIGITS) % 2**48)
+
+
 @dataclass(frozen=True)
 class Fill:
     """The command `each` for the numbers below `count`, in ascending order. With `into`, `each` are arguments, which follow that
-    command many at a time. A word may end in @k, the number, or in @v, random bytes."""
+    command many at a time. A word may end in @k, the number, in @i, its place, or in @v, random bytes."""
     count: int
     each: str
     into: str = ""
     value_bytes: int = 100
+    is_by_hash: bool = False  # in place of the ascending order
 
     def __call__(self, server: Server) -> None:
         if self.into:
@@ -77,14 +90,16 @@ class Fill:
             text = f"*{len(into) + len(each) * len(numbers)}\r\n{self._format(into)}{self._format(each) * len(numbers)}"
         else:
             text = f"*{len(each)}\r\n{self._format(each)}" * len(numbers)
-        columns = [numbers if word.endswith("@k") else [random.randbytes(self.value_bytes) for _ in numbers]
-                   for word in each if word.endswith(("@k", "@v"))]
+        with _sorting:
+            known = {"@i": numbers, "@k": in_stored_order(self.count)[numbers.start:numbers.stop] if self.is_by_hash else numbers}
+        columns = [known.get(word[-2:]) or [random.randbytes(self.value_bytes) for _ in numbers]
+                   for word in each if word.endswith(("@k", "@i", "@v"))]
         return text.encode() % tuple(itertools.chain.from_iterable(zip(*columns, strict=True)))
 
     def _format(self, words: list[str]) -> str:
-        sizes = {"@k": DIGITS - 2, "@v": self.value_bytes - 2}
+        sizes = {"@k": DIGITS - 2, "@i": DIGITS - 2, "@v": self.value_bytes - 2}
         text = "".join(f"${len(word) + sizes.get(word[-2:], 0)}\r\n{word}\r\n" for word in words)
-        return text.replace("@k\r", f"%0{DIGITS}d\r").replace("@v\r", "%b\r")
+        return text.replace("@i\r", "@k\r").replace("@k\r", f"%0{DIGITS}d\r").replace("@v\r", "%b\r")
 
 
 @dataclass(frozen=True)
@@ -114,8 +129,8 @@ class Script:
 
 def collection(kind: str, size: int) -> Fill:
     """The key KIND:SIZE, whose elements e:@k have 16 bytes."""
-    add, each = {"hash": ("HSET", "e:@k v:@k"), "set": ("SADD", "e:@k"), "zset": ("ZADD", "@k e:@k"), "list": ("RPUSH", "e:@k")}[kind]
-    return Fill(size, each, into=f"{add} {kind}:{size}")
+    add, each = {"hash": ("HSET", "e:@k v:@k"), "set": ("SADD", "e:@k"), "zset": ("ZADD", "@i e:@k"), "list": ("RPUSH", "e:@k")}[kind]
+    return Fill(size, each, into=f"{add} {kind}:{size}", is_by_hash=kind != "list")
 
 
 def counters(count: int) -> Fill:
