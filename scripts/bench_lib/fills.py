@@ -50,7 +50,7 @@ def in_stored_order(count: int) -> list[int]:
     nearly each element of millions would cost a page of its own, and the filling take an hour."""
     xxh3 = ctypes.CDLL("libxxhash.so.0").XXH3_64bits
     xxh3.restype = ctypes.c_uint64
-    return sorted(range(count), key=lambda number: xxh3(b"e:%0*d" % (DIGITS, number), 2 + DIGITS) % 2**48)
+    return sorted(range(count), key=lambda number: int(xxh3(b"e:%0*d" % (DIGITS, number), 2 + DIGITS)) % 2**48)
 
 
 @dataclass(frozen=True)
@@ -92,8 +92,9 @@ class Fill:
             text = f"*{len(each)}\r\n{self._format(each)}" * len(numbers)
         with _sorting:
             known = {"@i": numbers, "@k": in_stored_order(self.count)[numbers.start:numbers.stop] if self.is_by_hash else numbers}
-        columns = [known.get(word[-2:]) or [random.randbytes(self.value_bytes) for _ in numbers]
-                   for word in each if word.endswith(("@k", "@i", "@v"))]
+        columns: list[Sequence[object]] = [
+            [random.randbytes(self.value_bytes) for _ in numbers] if word.endswith("@v") else known[word[-2:]]
+            for word in each if word.endswith(("@k", "@i", "@v"))]
         return text.encode() % tuple(itertools.chain.from_iterable(zip(*columns, strict=True)))
 
     def _format(self, words: list[str]) -> str:
