@@ -1,5 +1,6 @@
 """The servers that take turns. A suite makes them; `rounds` starts each before its first row, and stops it after its last."""
 
+import abc
 import json
 import shutil
 import socket
@@ -34,7 +35,7 @@ def reply_at(connection: Connection) -> object:
     return replies[0]
 
 
-class Server:
+class Server(abc.ABC):
     """Its processes listen for clients from `port` on, and may use the ports 100 and 200 above these."""
 
     size = 1  # processes
@@ -48,9 +49,9 @@ class Server:
         self.done_steps: set[object] = set()
         self._processes: list[subprocess.Popen[bytes]] = []
 
+    @abc.abstractmethod
     def launch(self) -> None:
         """Starts the processes, and does not wait."""
-        raise NotImplementedError
 
     def is_ready(self) -> bool:
         return bool(self.command("PING") == b"PONG")
