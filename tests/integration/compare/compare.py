@@ -33,6 +33,11 @@ def compare_fixed_scripts(options, examples):
                         return
 
 
+def may_be_stale_errno(outcome):
+    """Redis 7.0's SORT reads errno without clearing it, so it fails after another seed's number out of range. Alone it does not."""
+    return isinstance(outcome, Difference) and outcome.topic.startswith("SORT") and "One or more scores" in str(outcome)
+
+
 def compare_seeds(options, examples):
     def outcome_of(number):
         try:
@@ -42,16 +47,18 @@ def compare_seeds(options, examples):
         except OSError as error:
             return Difference("a connection", f"  {error}")
 
-    compared, failed = 0, 0
     with ThreadPoolExecutor(SEEDS_AT_ONCE) as pool:
-        for number, outcome in zip(options.seeds, pool.map(outcome_of, options.seeds), strict=True):
-            if not isinstance(outcome, Difference):
-                compared += outcome
-                continue
-            failed += 1
-            text = f"seed {number}, RESP{seed.protocol_of(number)}\n{outcome}"
-            examples.setdefault(outcome.topic, text)
-            print(text if failed <= SEEDS_SHOWN else f"seed {number}: {outcome.topic}", flush=True)
+        outcomes = list(pool.map(outcome_of, options.seeds))
+    compared, failed = 0, 0
+    for number, first in zip(options.seeds, outcomes, strict=True):
+        outcome = outcome_of(number) if may_be_stale_errno(first) else first
+        if not isinstance(outcome, Difference):
+            compared += outcome
+            continue
+        failed += 1
+        text = f"seed {number}, RESP{seed.protocol_of(number)}\n{outcome}"
+        examples.setdefault(outcome.topic, text)
+        print(text if failed <= SEEDS_SHOWN else f"seed {number}: {outcome.topic}", flush=True)
     return f"{len(options.seeds) - failed} seeds with {compared} commands agree, {failed} differ"
 
 

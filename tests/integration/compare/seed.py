@@ -110,11 +110,17 @@ class Seed:
         [(_, wanted, got)] = self.pair.exchange(self.session, [call])
         if not judge.is_fair_pick(call.core, wanted, got, content):
             raise self.pair.difference(call, wanted, got)
-        if call.core.name == "SPOP" and set(wanted.texts()) != set(got.texts()):
-            # Redis follows torc's choice. Some member is left, so the key keeps its expiry.
-            for name, reply in (("SADD", wanted), ("SREM", got)):
-                self.redis.ask(name, key, *(member.decode("latin-1") for member in reply.texts()))
-            self.pair.history[-1] = (self.session, call, got)
+        if call.core.name == "SPOP" and not got.is_error() and set(content) - set(got.texts()):
+            self.put_back(key, wanted, got)
+
+    def put_back(self, key, *popped):
+        """So that the rest of the seed does not depend on the picks. Some member is left, so the key keeps its expiry."""
+        at_redis, at_torc = ([member.decode("latin-1") for member in reply.texts() if member is not None] for reply in popped)
+        if not at_torc:
+            return
+        self.redis.ask("SADD", key, *at_redis)
+        self.redis.ask("SREM", key, *at_torc)
+        self.compare([Call(["SMEMBERS", key]), Call(["SADD", key, *at_torc])])
 
     def loaded_script(self):
         call = scripts.wrap(self.random, self.generator.plain_call(), self.keys)
