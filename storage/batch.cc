@@ -137,12 +137,14 @@ void Batch::prepare(const MergeRecord& merge, Slot& slot) {
   const bool is_blind = merge.origin == Origin::kClient ||
                         (merge.origin == Origin::kWeak && !overview_->typed.may_hold(engine_key));
   if (is_first && is_blind && !record->tombstone && !record->old && record->causal.empty() &&
-      record->version.hlc > overview_->bounds.of(merge.partition)) {
+      record->version.hlc > overview_->bounds.of(merge.partition) &&
+      !overview_->flushes->hides(engine_key, merge.record)) {
     slot.is_wanted = false;
   }
   if (is_first) slot.head = overview_->heads.find(engine_key);
   if (slot.head != nullptr && !slot.head->is_enough_for(*record)) slot.head = nullptr;
   overview_->bounds.raise(merge.partition, newest_hlc(*record));
+  if (record->flush != 0) overview_->flush_bounds.raise(merge.partition, record->flush);
   if (!record->causal.empty() || !record->lock.empty()) overview_->typed.add(engine_key);
 }
 

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "storage/engine.h"
+#include "storage/flushes.h"
 #include "storage/large_heads.h"
 #include "storage/request.h"
 #include "storage/typed_keys.h"
@@ -21,8 +22,10 @@ namespace torc::storage {
 // What the writer knows of all stored records without reading them.
 struct Overview {
   VersionBounds bounds{0};
+  VersionBounds flush_bounds{0};
   TypedKeys typed;
   LargeHeads heads;
+  const FlushMarks* flushes = nullptr;
 };
 
 // Call in order: load, run, take_mutations (once), take_results (last).

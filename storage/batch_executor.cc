@@ -27,6 +27,7 @@ bool runs_alone(const StorageRequest& request) {
          std::holds_alternative<ReadBlock>(request.op) ||
          std::holds_alternative<StoreBlock>(request.op) ||
          std::holds_alternative<DropPartitions>(request.op) ||
+         std::holds_alternative<MarkFlushes>(request.op) ||
          std::holds_alternative<ReadDigest>(request.op) ||
          std::holds_alternative<FindGarbage>(request.op) ||
          std::holds_alternative<PurgeRecords>(request.op) ||
@@ -51,6 +52,7 @@ constexpr uint64_t kEndOfTime = std::numeric_limits<uint64_t>::max();
 std::string encode_summary(const Overview& overview) {
   pb::StoreSummary summary;
   summary.set_version_bound(overview.bounds.highest());
+  summary.set_flush_bound(overview.flush_bounds.highest());
   return summary.SerializeAsString();
 }
 
@@ -75,6 +77,7 @@ Overview read_overview(Engine& engine) {
   // Where nothing is known, every write reads.
   if (!is_sound) summary.set_version_bound(kEndOfTime);
   return {.bounds = VersionBounds(summary.version_bound()),
+          .flush_bounds = VersionBounds(is_sound ? summary.flush_bound() : kEndOfTime),
           .typed = typed ? *std::move(typed) : TypedKeys(),
           .heads = {}};
 }
@@ -88,6 +91,7 @@ BatchExecutor::BatchExecutor(Engine& engine, size_t value_bytes_max)
       // A mark that cannot be read is 0: then the store is behind whatever others saw.
       batches_(read_number(engine, kDiskMarkName).value_or(0)),
       disk_mark_(batches_) {
+  overview_.flushes = &engine_.flushes();
   if (overview_.bounds.highest() == kEndOfTime) overview_.typed.hold_all();
 }
 
@@ -108,6 +112,7 @@ std::vector<StorageResult> BatchExecutor::finish(Batch& batch) const {
 Status BatchExecutor::write(std::vector<Mutation> mutations, bool sync) {
   const uint64_t mark = std::max(batches_, disk_mark_min_) + 1;
   mutations.push_back(number_mutation(kDiskMarkName, mark));
+  if (has_unsaved_flushes_) mutations.push_back(engine_.flushes().save());
   for (const Mutation& mutation : mutations) overview_.heads.forget(mutation.key);
   Status written = engine_.write(mutations, sync);
   for (const Mutation& mutation : mutations) keys_.note_write(mutation.key);
@@ -116,6 +121,7 @@ Status BatchExecutor::write(std::vector<Mutation> mutations, bool sync) {
     if (mutation.value) overview_.heads.note(mutation.key, *mutation.value);
   }
   batches_ = mark;
+  has_unsaved_flushes_ = false;
   has_unsynced_ = !sync;  // a synced write takes everything before it along
   if (sync) disk_mark_ = batches_;
   return {};
@@ -189,6 +195,9 @@ StorageResult BatchExecutor::execute_scan(const StorageRequest& request) {
     return {request.tag, {}, RunJobResult{}};
   }
   if (const auto* page = std::get_if<ReadPage>(&request.op)) {
+    // Until a compaction has come by, a scan would have to pass all that is flushed.
+    if (page->database && overview_.flush_bounds.of(page->partition) < engine_.flushes().of(*page->database))
+      return {request.tag, {}, ReadPageResult{.keys = {}, .next = kPositionsEnd}};
     return answer(request.tag, read_page(engine_, *page));
   }
   if (const auto* digest = std::get_if<ReadDigest>(&request.op)) {
@@ -225,6 +234,9 @@ StorageResult BatchExecutor::execute_alone(StorageRequest& request) {
   if (const auto* dropped = std::get_if<DropPartitions>(&request.op)) {
     return {request.tag, drop(*dropped), DropPartitionsResult{}};
   }
+  if (const auto* flushes = std::get_if<MarkFlushes>(&request.op)) {
+    return {request.tag, flush(*flushes), WriteMetaResult{}};
+  }
   if (const auto* purged = std::get_if<PurgeRecords>(&request.op)) {
     return {request.tag, purge(*purged), PurgeRecordsResult{}};
   }
@@ -241,6 +253,17 @@ Status BatchExecutor::drop(const DropPartitions& request) {
   const Status dropped = bulk_.drop(request);
   for (const uint32_t partition : request.partitions) keys_.note_change(partition);
   return dropped.ok() ? write({}, false) : dropped;  // so that the next sync has work
+}
+
+Status BatchExecutor::flush(const MarkFlushes& request) {
+  engine_.flushes().raise(request.flushes);
+  overview_.heads.forget_all();
+  keys_.note_change_of_all();
+  has_unsaved_flushes_ = true;
+  const Status written = write({}, true);
+  if (const uint64_t bytes = engine_.flushed_bytes(); bytes > 0)
+    give_back(bytes, request.is_disk_low);
+  return written;
 }
 
 Status BatchExecutor::purge(const PurgeRecords& request) {

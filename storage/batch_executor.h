@@ -84,6 +84,7 @@ class BatchExecutor {
   StorageResult execute_alone(StorageRequest& request);
   Result<StoreBlockResult> store(StoreBlock& request);
   Status drop(const DropPartitions& request);
+  Status flush(const MarkFlushes& request);
   Status purge(const PurgeRecords& request);
   // Up to which version the partition is purged when it becomes so up to `hlc`.
   Result<uint64_t> purged_with(uint32_t partition, uint64_t hlc) const;
@@ -102,6 +103,7 @@ class BatchExecutor {
   const size_t value_bytes_max_;
   KeyCount keys_;
   Overview overview_;                    // the writer's own
+  bool has_unsaved_flushes_ = false;  // the writer's own
   bool has_unsynced_ = false;            // the writer's own
   uint64_t batches_ = 0;                 // ever written to this store; the writer's own
   uint64_t disk_mark_min_ = 0;           // of any WriteMeta so far; the writer's own

@@ -83,6 +83,7 @@ RecordView resolved(std::string_view key, const RecordView& intent,
   reader.take(reader.take<uint8_t>());
   const auto flags = reader.take<uint8_t>();
   RecordView before{.version = intent.version, .tombstone = (flags & kWasTombstone) != 0};
+  before.flush = intent.flush;
   before.type = reader.take<ValueType>();
   before.expiry_ms = reader.take<uint64_t>();
   const size_t border =

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/flushes.h"
 #include "storage/key_codec.h"
 #include "storage/purge.h"
 #include "storage/reconcile.h"
@@ -57,7 +58,9 @@ Status visit_joined(std::span<Engine* const> copies, uint32_t partition, const L
                     const JoinedVisitor& visit) {
   const KeyRange range = partition_range(partition);
   std::vector<Cursor> cursors;
+  FlushMarks flushes;
   for (Engine* copy : copies) {
+    if (Status loaded = flushes.load(*copy); !loaded.ok()) return loaded;
     const auto purged = read_number(*copy, purged_name(partition));
     if (!purged) return purged.error();
     cursors.emplace_back(*copy, range, *purged);
@@ -92,7 +95,7 @@ Status visit_joined(std::span<Engine* const> copies, uint32_t partition, const L
     for (; at != end && at->first == key; ++at) {
       if (Status done = join_into(joined, at->second); !done.ok()) return done;
     }
-    if (joined.empty()) continue;
+    if (joined.empty() || flushes.hides(key, joined)) continue;
     const auto record = RecordView::parse(joined);
     const auto decoded = decode_data_key(key);
     if (!record) return record.error();

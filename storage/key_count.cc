@@ -44,6 +44,10 @@ void KeyCount::note_change(uint32_t partition) {
   count_up(changes_[partition % kCounters]);
 }
 
+void KeyCount::note_change_of_all() {
+  for (std::atomic<uint64_t>& changes : changes_) count_up(changes);
+}
+
 CountKeysResult KeyCount::count(Engine& engine, const CountKeys& request) {
   if (!request.goes_on) {
     ++round_;

@@ -28,9 +28,10 @@ class KeyCount {
   // That of a large store. Its standard error is 1 / sqrt(keys): 0.6 %.
   static constexpr uint64_t kSampleKeys = 1 << 15;
 
-  // Both after the engine has the change, and before it is acknowledged.
+  // All after the engine has the change, and before it is acknowledged.
   void note_write(std::string_view engine_key);
   void note_change(uint32_t partition);
+  void note_change_of_all();
   // Of clients' keys, so far.
   uint64_t writes() const { return writes_; }
 

@@ -16,7 +16,7 @@ bool precedes(const RecordView& a, const RecordView& b) {
                        : record.is_only_log() ? 2
                        : record.old           ? 3
                                               : 4;
-    return std::tuple(format, record.old ? record.old->ballot : Version(), record.version,
+    return std::tuple(record.flush, format, record.old ? record.old->ballot : Version(), record.version,
                       record.tombstone, !record.is_shed, record.value);
   };
   return order(a) < order(b);
@@ -25,6 +25,7 @@ bool precedes(const RecordView& a, const RecordView& b) {
 RecordView join(const RecordView& a, const RecordView& b, std::string& siblings) {
   const bool b_wins = precedes(a, b);
   const RecordView& winner = b_wins ? b : a;
+  if (a.flush != b.flush) return winner;
   // First, since both may point into `siblings`.
   UpdateLog log = a.causal == b.causal ? UpdateLog() : join(log_of(a.causal), log_of(b.causal));
   RecordView joined = winner.old ? join_old(winner, b_wins ? a : b, siblings) : winner;

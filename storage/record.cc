@@ -1,7 +1,8 @@
 // A record of format 4 is, with numbers little-endian:
-//   0 | flags | hlc (8) | node (8) | type (1) | expiry (8) | log | lock | siblings | value
-// Type, expiry, log, lock and siblings are there if their flag is set; the last three stand behind
-// their length (2, 2 and 4 bytes). No older record begins with 0.
+//   0 | flags | hlc (8) | node (8) | flush (8) | type (1) | expiry (8) | log | lock | siblings |
+//   value
+// All from flush to siblings are there if their flag is set; the last three stand behind their
+// length (2, 2 and 4 bytes). No older record begins with 0.
 #include "storage/record.h"
 
 #include <cassert>
@@ -23,10 +24,10 @@ enum RecordFlag : uint8_t {
   kHasLog = 16,
   kHasLock = 32,
   kHasCausal = 64,
-  kUnknownFlag = 128,
+  kHasFlush = 128,
 };
 constexpr size_t kFixedBytesMin = 18;
-constexpr size_t kFixedBytesMax = kFixedBytesMin + 17;
+constexpr size_t kFixedBytesMax = kFixedBytesMin + 25;
 
 // What no writer can have meant; nullptr when the record makes sense.
 const char* nonsense_in(const RecordView& record) {
@@ -47,10 +48,11 @@ const char* nonsense_in(const RecordView& record) {
 bool RecordView::operator==(const RecordView& other) const {
   const auto without_value = [](const RecordView& record) {
     // Does not compile when a field is added.
-    const auto& [written, deleted, bytes, lifetime, siblings, writes, shed, kind, holder, former] =
+    const auto& [written, deleted, bytes, lifetime, siblings, writes, shed, kind, holder, former,
+                 flushed] =
         record;
     return std::tuple(written, deleted, bytes.size(), lifetime, siblings, writes, shed, kind,
-                      holder, former);
+                      holder, former, flushed);
   };
   return version == other.version && without_value(*this) == without_value(other) &&
          (value.data() == other.value.data() || value == other.value);
@@ -82,15 +84,14 @@ Result<RecordView> RecordView::parse(std::string_view encoded) {
   record->version.node.value = reader.take<uint64_t>();
   record->tombstone = (flags & kIsTombstone) != 0;
   record->is_shed = (flags & kIsShed) != 0;
+  if ((flags & kHasFlush) != 0) record->flush = reader.take<uint64_t>();
   if ((flags & kHasType) != 0) record->type = reader.take<ValueType>();
   if ((flags & kHasExpiry) != 0) record->expiry_ms = reader.take<uint64_t>();
   if ((flags & kHasLog) != 0) record->log = reader.take(reader.take<uint16_t>());
   if ((flags & kHasLock) != 0) record->lock = reader.take(reader.take<uint16_t>());
   if ((flags & kHasCausal) != 0) record->causal = reader.take(reader.take<uint32_t>());
   record->value = reader.rest();
-  const char* const what = !reader.is_sound()            ? "it is cut off"
-                           : (flags & kUnknownFlag) != 0 ? "an unknown flag"
-                                                         : nonsense_in(*record);
+  const char* const what = reader.is_sound() ? nonsense_in(*record) : "it is cut off";
   if (what != nullptr) {
     record =
         std::unexpected(Status(StatusCode::kCorruption, std::string("malformed record: ") + what));
@@ -100,7 +101,12 @@ Result<RecordView> RecordView::parse(std::string_view encoded) {
 
 bool is_bare_value(std::string_view encoded) {
   if (encoded.size() < kFixedBytesMin) return false;
-  return encoded[0] == 0 ? (encoded[1] & ~(kHasType | kHasLog)) == 0 : is_old_bare_value(encoded);
+  return encoded[0] == 0 ? (encoded[1] & ~(kHasType | kHasLog | kHasFlush) & 0xff) == 0 : is_old_bare_value(encoded);
+}
+
+uint64_t flush_of(std::string_view encoded) {
+  if (encoded.size() < kFixedBytesMin || encoded[0] != 0 || (encoded[1] & kHasFlush) == 0) return 0;
+  return FixedReader(encoded.substr(kFixedBytesMin)).take<uint64_t>();
 }
 
 std::string encode(const RecordView& record, size_t more_bytes) {
@@ -113,13 +119,14 @@ std::string encode(const RecordView& record, size_t more_bytes) {
       flag(record.tombstone, kIsTombstone) | flag(record.is_shed, kIsShed) |
       flag(record.type != ValueType::kString, kHasType) | flag(record.expiry_ms != 0, kHasExpiry) |
       flag(!record.log.empty(), kHasLog) | flag(!record.lock.empty(), kHasLock) |
-      flag(!record.causal.empty(), kHasCausal));
+      flag(!record.causal.empty(), kHasCausal) | flag(record.flush != 0, kHasFlush));
   std::string out;
   out.reserve(kFixedBytesMax + record.log.size() + record.lock.size() + record.causal.size() +
               record.value.size() + more_bytes);
   out.push_back(0);
   append_fixed(out, flags);
   append_fixed(out, record.version);
+  if ((flags & kHasFlush) != 0) append_fixed(out, record.flush);
   if ((flags & kHasType) != 0) append_fixed(out, record.type);
   if ((flags & kHasExpiry) != 0) append_fixed(out, record.expiry_ms);
   for (const std::string_view field : {record.log, record.lock}) {

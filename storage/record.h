@@ -36,6 +36,7 @@ struct RecordView {
   // It is an intent (intent.h). Until that is resolved, it neither expires nor is garbage.
   std::string_view lock = {};
   std::optional<OldForm> old = {};  // it was written in format 1, 2 or 3
+  uint64_t flush = 0;               // the last one of its database that its writer knew (flushes.h)
 
   // A causal key that lives.
   bool has_siblings() const;
@@ -62,6 +63,9 @@ inline bool is_key(const RecordView& record) {
 // Whether it is a value that has neither expiry nor lock. Far quicker than parse(); false for some
 // such records.
 bool is_bare_value(std::string_view encoded);
+
+// RecordView::flush, without parse().
+uint64_t flush_of(std::string_view encoded);
 
 // Equal records give equal bytes; the empty record gives the empty string.
 // REQUIRES: the record is one that parse() accepts (no value bytes in a tombstone or without a

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "storage/backup.h"
+#include "storage/flushes.h"
 #include "storage/garbage.h"
 #include "storage/key_tally.h"
 #include "storage/page_keys.h"
@@ -122,6 +123,7 @@ struct ReadPage {
   uint32_t bytes_max;
   std::optional<std::string> after{};  // a key at `from`: the page begins behind it
   uint64_t now_ms = 0;  // if given, only keys that live at this time count for `keys_max`
+  std::optional<Database> database{};  // if given, the keys of others may be left out
 };
 struct ReadPageResult {
   PageKeys keys;
@@ -236,6 +238,13 @@ struct DropPartitions {
 };
 struct DropPartitionsResult {};
 
+// Hides the records that are older than these flushes, also if it fails: then the next write stores
+// them. The space is given back in the background.
+struct MarkFlushes {
+  Flushes flushes{};
+  bool is_disk_low = false;  // as in PurgeRecords
+};
+
 // What this copy of a partition holds, from a position on, until `bytes_max` were read.
 struct ReadDigest {
   uint32_t partition = 0;
@@ -295,7 +304,7 @@ struct StorageRequest {
   uint64_t tag = 0;
   std::variant<ReadRecord, MergeRecord, ReadPage, ReadMeta, WriteMeta, ReadUsage, OpenSnapshot,
                CloseSnapshot, ReadBlock, StoreBlock, DropPartitions, ReadDigest, PurgeRecords,
-               BackupStep, FindGarbage, ShedValues, CountKeys, ReadRecords, MergeRecords, RunJob>
+               BackupStep, FindGarbage, ShedValues, CountKeys, ReadRecords, MergeRecords, RunJob, MarkFlushes>
       op;
 };
 

@@ -1,5 +1,7 @@
 #include "storage/salvage.h"
 
+#include "storage/flushes.h"
+
 #include <algorithm>
 
 namespace torc::storage {
@@ -86,7 +88,12 @@ size_t salvage_all(Engine& engine, const Engine::Visitor& visit) {
   const Partitions all{0, kPartitionsMax - 1};
   const KeyRange range{partition_range(all.first).begin, partition_range(all.last).end};
   size_t gaps = 0;
-  salvage(engine, nullptr, all, range, visit, [&gaps](const std::string&) { ++gaps; });
+  FlushMarks flushes;
+  static_cast<void>(flushes.load(engine));  // a key too many is better than none
+  const auto visit_kept = [&](std::string_view key, std::string_view value) {
+    return flushes.hides(key, value) || visit(key, value);
+  };
+  salvage(engine, nullptr, all, range, visit_kept, [&gaps](const std::string&) { ++gaps; });
   return gaps;
 }
 

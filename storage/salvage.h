@@ -17,7 +17,7 @@ using GapVisitor = std::function<void(const std::string& end)>;
 // may be newer than `at`.
 void salvage(Engine& engine, const Snapshot* at, uint32_t partition, const KeyRange& range,
              const Engine::Visitor& visit, const GapVisitor& on_gap);
-// Likewise for all partitions. Returns the number of gaps.
+// Likewise for all partitions, without what is flushed. Returns the number of gaps.
 size_t salvage_all(Engine& engine, const Engine::Visitor& visit);
 
 }  // namespace torc::storage

@@ -31,6 +31,7 @@ bool PurgeMarks::is_purged(std::string_view engine_key, std::string_view encoded
 
 Sweeper::Fate Sweeper::judge(std::string_view engine_key, std::string_view encoded,
                              std::string& marker) const {
+  if (flushes.hides(engine_key, encoded)) return Fate::kDrop;
   if (encoded.empty() || is_bare_value(encoded)) return Fate::kKeep;
   const auto key = decode_data_key(engine_key);
   if (!key) return Fate::kKeep;

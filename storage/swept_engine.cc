@@ -39,7 +39,25 @@ SweptEngine::SweptEngine(Engine& engine) : engine_(engine) {
           on_marked(static_cast<uint32_t>(partition), parse_mark(text));
         return true;
       }));
+  static_cast<void>(flushes().load(engine_));  // the Node tells them again
   engine_.sweep_with(sweeper_);
+}
+
+// Keys lie in the order of their hashes, so the first ones are like all.
+uint64_t SweptEngine::flushed_bytes() {
+  constexpr uint64_t kSampleBytes = 64 << 10;
+  const KeyRange all = data_range();
+  uint64_t seen = 0;
+  uint64_t hidden = 0;
+  static_cast<void>(
+      engine_.scan(all.begin, all.end, [&](std::string_view key, std::string_view value) {
+        // One large value does not make the sample.
+        const uint64_t bytes = std::min<uint64_t>(key.size() + value.size(), kSampleBytes / 16);
+        seen += bytes;
+        hidden += flushes().hides(key, value) ? bytes : 0;
+        return seen < kSampleBytes;
+      }));
+  return hidden == 0 ? 0 : engine_.uncompressed_bytes(all.begin, all.end) / seen * hidden;
 }
 
 Mutation SweptEngine::marking(uint32_t partition, const PurgeMark& mark) {
@@ -57,7 +75,7 @@ std::vector<Result<std::optional<std::string>>> SweptEngine::multi_get(
   for (size_t i = 0; i < values.size(); ++i) {
     if (!values[i]) continue;
     std::optional<std::string>& value = *values[i];
-    if (value && marks_.is_purged(keys[i], *value)) value.reset();
+    if (value && hides(keys[i], *value)) value.reset();
   }
   return values;
 }
@@ -65,7 +83,7 @@ std::vector<Result<std::optional<std::string>>> SweptEngine::multi_get(
 std::optional<size_t> SweptEngine::append_cached(std::string_view key, std::string& out) {
   const size_t begin = out.size();
   const auto bytes = engine_.append_cached(key, out);
-  if (!bytes || !marks_.is_purged(key, std::string_view(out).substr(begin))) return bytes;
+  if (!bytes || !hides(key, std::string_view(out).substr(begin))) return bytes;
   out.resize(begin);
   return std::nullopt;
 }
@@ -73,7 +91,7 @@ std::optional<size_t> SweptEngine::append_cached(std::string_view key, std::stri
 Status SweptEngine::scan(std::string_view begin, std::string_view end, const Visitor& visit,
                          const Snapshot* at) {
   const auto visit_kept = [&](std::string_view key, std::string_view value) {
-    return marks_.is_purged(key, value) || visit(key, value);
+    return hides(key, value) || visit(key, value);
   };
   return engine_.scan(begin, end, visit_kept, at);
 }

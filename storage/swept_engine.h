@@ -1,4 +1,4 @@
-// SweptEngine: an engine without its purged garbage. To purge a partition is to store one mark.
+// SweptEngine: an engine without its purged garbage and its flushed keys (flushes.h). To purge a partition is to store one mark.
 // From then on no read finds what is garbage by it, and compactions drop that when they come by
 // (sweeper.h). Threads as in engine.h. Used by BatchExecutor.
 #pragma once
@@ -27,6 +27,9 @@ class SweptEngine final : public Engine {
   // Reads follow the mark at once, and compactions after the next sync. REQUIRES: as
   // PurgeMarks::raise.
   void on_marked(uint32_t partition, const PurgeMark& mark);
+  FlushMarks& flushes() { return sweeper_->flushes; }
+  // About how many bytes they hide that no compaction has dropped yet, by a sample.
+  uint64_t flushed_bytes();
   // Compactions shed the values that have expired by this time.
   void shed_up_to(uint64_t past_ms) { sweeper_->past_ms = past_ms; }
 
@@ -62,6 +65,9 @@ class SweptEngine final : public Engine {
   std::string damage() override { return engine_.damage(); }
 
  private:
+  bool hides(std::string_view key, std::string_view value) const {
+    return sweeper_->flushes.hides(key, value) || marks_.is_purged(key, value);
+  }
   Status note_sync(Status synced);
 
   Engine& engine_;

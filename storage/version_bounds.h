@@ -1,6 +1,7 @@
 // VersionBounds: for each partition a time (HLC) that no stored version is above, so that a newer
 // write can replace a record without looking at it. A bound only rises, and before the record that
-// raises it is stored. Used by the one thread that writes.
+// raises it is stored. One thread raises them, and others may call of(). The same class bounds the
+// flushes that records name (flushes.h).
 //
 // After a start every partition begins with the highest bound of the life before. It is durable
 // because each batch that stores a record stores it too, in the same atomic write (StoreSummary): a
@@ -12,6 +13,7 @@
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <vector>
@@ -20,15 +22,16 @@ namespace torc::storage {
 
 class VersionBounds {
  public:
-  explicit VersionBounds(uint64_t of_all) : bounds_(kBounds, of_all), highest_(of_all) {}
+  explicit VersionBounds(uint64_t of_all) : bounds_(kBounds), highest_(of_all) {
+    for (std::atomic<uint64_t>& bound : bounds_) bound.store(of_all, std::memory_order_relaxed);
+  }
 
   uint64_t of(uint32_t partition) const { return bounds_[partition % kBounds]; }
   uint64_t highest() const { return highest_; }
 
   // A record whose newest version has this HLC is going to be stored.
   void raise(uint32_t partition, uint64_t hlc) {
-    uint64_t& bound = bounds_[partition % kBounds];
-    bound = std::max(bound, hlc);
+    if (hlc > of(partition)) bounds_[partition % kBounds].store(hlc, std::memory_order_release);
     highest_ = std::max(highest_, hlc);
   }
 
@@ -36,7 +39,7 @@ class VersionBounds {
   // Beyond so many, partitions share a bound.
   static constexpr size_t kBounds = 4096;
 
-  std::vector<uint64_t> bounds_;
+  std::vector<std::atomic<uint64_t>> bounds_;
   uint64_t highest_;
 };
 

@@ -163,6 +163,10 @@ void Node::Impl::take(pb::Envelope& message, bool tells_health, Permit permit) {
     case Message::kPublications:
     case Message::kPublicationsAck:
       return broker_.on_message(message);
+    case Message::kFlushOrder:
+      return flusher_.on_order(message);
+    case Message::kFlushReply:
+      return flusher_.on_reply(message);
     case Message::kTagOrder:
       return tags_.on_order(message);
     case Message::kTagReply:
@@ -336,7 +340,7 @@ void Node::Impl::run_for_client(RequestId id, Request& request) {
   } else if (auto* blocking = std::get_if<BlockingRequest>(&request)) {
     waiters_.on_request(id, std::move(*blocking));
   } else if (const auto* flush = std::get_if<FlushRequest>(&request)) {
-    flusher_.on_request(id, *flush);
+    flusher_.on_request(id, *flush, exceeds_majority(flush->level, *cluster_.view));
   } else if (const auto* publish = std::get_if<PublishRequest>(&request)) {
     broker_.on_publish(id, *publish);
   } else if (const auto* subscribe = std::get_if<SubscribeRequest>(&request)) {
@@ -502,7 +506,7 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
                        ", members: " + std::to_string(view.topology().body().members_size()) +
                        (view.transition_id() != 0
                             ? ", partitions to move: " + std::to_string(view.unsettled_count())
-                            : ""));
+                            : "") + (view.last_flush() == view.epoch() ? ", a flush" : ""));
   if (before != nullptr) {
     // Gossip still knows those that have just gone.
     const auto is_live = [this](NodeId member) { return cluster_.is_live(member); };
@@ -543,6 +547,7 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
   disk_doubt_.on_view_changed();
   agreement_.on_view_changed();
   proposer_.on_view_changed();
+  flusher_.on_view_changed();
   coordinator_.on_view_changed();
   pages_.restart(false);
   cutover_.on_view_changed();

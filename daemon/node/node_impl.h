@@ -13,7 +13,6 @@
 #include "daemon/node/base/topology_hooks.h"
 #include "daemon/node/blocking/waiters.h"
 #include "daemon/node/coordinator/coordinator.h"
-#include "daemon/node/coordinator/flusher.h"
 #include "daemon/node/coordinator/redialer.h"
 #include "daemon/node/coordinator/scanner.h"
 #include "daemon/node/coordinator/transaction_queue.h"
@@ -22,6 +21,7 @@
 #include "daemon/node/epochs/bootstrap.h"
 #include "daemon/node/epochs/durable_state.h"
 #include "daemon/node/epochs/epoch_proposer.h"
+#include "daemon/node/epochs/flusher.h"
 #include "daemon/node/epochs/founder.h"
 #include "daemon/node/epochs/gossip_link.h"
 #include "daemon/node/epochs/joiner.h"
@@ -255,12 +255,12 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
                            expiry_clock_, links_,   redialer_, stand_ins_, *this, *this};
   Pages pages_{runtime_, cluster_, time_, expiry_clock_, links_, redialer_, *this};
   Scanner scanner_{runtime_, cluster_, pages_};
-  Flusher flusher_{runtime_};
   TransactionQueue transactions_{coordinator_.context()};
   Broker broker_{runtime_, cluster_};
   Waiters waiters_{runtime_, cluster_, broker_};
   ScriptDesk scripts_{runtime_, cluster_, broker_};
   const Propose propose_ = [this](Proposal proposal) { proposer_.propose(std::move(proposal)); };
+  Flusher flusher_{runtime_, cluster_, disk_, keeper_, propose_};
   Autopilot autopilot_{runtime_, cluster_, time_, health_, propose_};
   Cutover cutover_{runtime_, cluster_, propose_};
   Throttle throttle_{runtime_, cluster_, disk_};

@@ -132,6 +132,7 @@ void Transaction::on_watched(std::string_view key, const node::GetReply& read) {
   watch.set_is_watched(true);
   watch.set_watched_hlc(read.changed);
   watch.set_watched_at(read.read_at);
+  watch.set_watched_flush(read.flush);
   watch.set_had_value(read.found);
 }
 

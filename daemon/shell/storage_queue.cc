@@ -21,6 +21,7 @@ bool is_always_taken(const StorageRequest& request) {
          std::holds_alternative<storage::ReadMeta>(request.op) ||
          std::holds_alternative<storage::ReadUsage>(request.op) ||
          std::holds_alternative<storage::CloseSnapshot>(request.op) ||
+         std::holds_alternative<storage::MarkFlushes>(request.op) ||
          std::holds_alternative<storage::DropPartitions>(request.op);
 }
 

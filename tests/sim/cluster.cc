@@ -236,11 +236,11 @@ bool Cluster::everybody_joined() {
 node::RequestId Cluster::submit(size_t i, node::Request request, ReplySink sink,
                                 uint32_t connection) {
   const node::RequestId id = node::first_request_of(connection) | ++last_request_;
-  // A commit may have to look for its plan first. A flush waits for a scan, and then for deletions.
+  // A commit may have to look for its plan first. A flush may wait for another.
   const bool is_commit = std::holds_alternative<node::CommitRequest>(request);
   const auto* const blocking = std::get_if<node::BlockingRequest>(&request);
   const Duration limit =
-      kRequestTimeout * (std::holds_alternative<node::FlushRequest>(request) ? 3 : 1) +
+      kRequestTimeout * (std::holds_alternative<node::FlushRequest>(request) ? 2 : 1) +
       kAnswerMargin + std::chrono::milliseconds(blocking != nullptr ? blocking->timeout_ms : 0) +
       (is_commit ? node::CommitOperation::kSearchMax + node::StatusOperation::kTimeout
                  : Duration(0));

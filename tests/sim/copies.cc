@@ -46,7 +46,7 @@ std::string find_leftover(Cluster& cluster) {
     const std::string holder = "n" + std::to_string(i + 1) + " holds ";
     for (const storage::Mutation& stored : disk.copy()) {
       const auto name = storage::decode_data_key(stored.key);
-      if (!name) continue;
+      if (!name || !disk.read(stored.key)) continue;
       const auto record = storage::RecordView::parse(*stored.value);
       if (!record) continue;
       if (!record->lock.empty()) return holder + "an intent on " + node::printable(name->key, 24);

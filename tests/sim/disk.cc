@@ -62,8 +62,11 @@ void Disk::restore(const Copy& copy) {
 std::optional<std::string> Disk::read(const std::string& engine_key) {
   std::optional<std::string> stored = *engine_->get(engine_key);
   const auto key = storage::decode_data_key(engine_key);
+  storage::FlushMarks flushes;
+  (void)flushes.load(*engine_);
   if (key && stored &&
-      storage::is_swept(*stored, *storage::read_swept_mark(*engine_, key->partition))) {
+      (flushes.hides(engine_key, *stored) ||
+       storage::is_swept(*stored, *storage::read_swept_mark(*engine_, key->partition)))) {
     stored.reset();
   }
   return stored;

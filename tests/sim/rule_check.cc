@@ -21,7 +21,8 @@ constexpr std::array<const char*, node::kRules> kRuleNames = {
     "end-is-written",
     "renew-in-time", "hold-all", "reads-wait", "check-unchanged", "retry-under-hold", "steady-reads",
     "prefer-bytes", "validate-written", "validate-read", "wait-for-decision", "abort-is-written",
-    "keep-decision", "read-twice", "pages-first", "checkpoint-agreed", "fence-generation"};
+    "keep-decision", "read-twice", "pages-first", "checkpoint-agreed", "fence-generation",
+    "flush-is-held", "unknown-after-flush"};
 // clang-format on
 constexpr size_t kNodes = 4;
 constexpr double kMinutes = 0.2;
@@ -59,8 +60,9 @@ bool check_rules(unsigned jobs, uint64_t seeds_max) {
     const bool moves = !is_purge && !is_atomic;
     const uint64_t seeds = is_purge ? seeds_max * 10 : seeds_max;
     options.topology = options.restless = moves;
-    options.transactions = is_atomic && rule >= node::Rule::kHoldAll;
-    options.atomic = is_atomic && !options.transactions;
+    options.flushes = rule >= node::Rule::kFlushIsHeld;
+    options.transactions = is_atomic && rule >= node::Rule::kHoldAll && !options.flushes;
+    options.atomic = is_atomic && rule < node::Rule::kHoldAll;
     std::optional<SeedFailure> wrong;
     for (uint64_t first = 1; !wrong && first <= seeds; first += kStep) {
       const RangeResult result =
@@ -72,6 +74,7 @@ bool check_rules(unsigned jobs, uint64_t seeds_max) {
     if (wrong) {
       std::printf("  %s--without %s --seed %" PRIu64 "\n      %s\n",
                   options.transactions ? "--transactions "
+                  : options.flushes ? "--flushes "
                   : is_atomic          ? "--atomic "
                                        : "",
                   kRuleNames[i], wrong->seed, wrong->message.c_str());

@@ -17,6 +17,11 @@ size_t queue_workers(uint64_t seed, const SimulationOptions& options) {
   return any && options.bug == PlantedBug::kNone ? 8 : 0;
 }
 
+size_t flush_clients(uint64_t seed, const SimulationOptions& options) {
+  const bool any = options.flushes || Random(seed).fork("flushes").chance(200'000);
+  return any && options.bug == PlantedBug::kNone ? 5 : 0;
+}
+
 ClusterOptions cluster_options(uint64_t seed, const SimulationOptions& options) {
   Random random = Random(seed).fork("shape");
   ClusterOptions cluster;
@@ -137,7 +142,8 @@ Shape shape_of(uint64_t seed, const SimulationOptions& options) {
           .causal_clients = causal_clients(seed, options),
           .atomic_clients = atomic_clients(seed, options),
           .transaction_clients = transaction_clients(seed, options),
-          .queue_workers = queue_workers(seed, options)};
+          .queue_workers = queue_workers(seed, options),
+          .flush_clients = flush_clients(seed, options)};
 }
 
 }  // namespace torc::sim

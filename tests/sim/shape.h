@@ -19,6 +19,7 @@ struct Shape {
   size_t atomic_clients;
   size_t transaction_clients = 0;
   size_t queue_workers = 0;
+  size_t flush_clients = 0;
 };
 
 Shape shape_of(uint64_t seed, const SimulationOptions& options);

@@ -44,6 +44,7 @@ struct Flags {
   bool atomic = false;
   bool transactions = false;
   bool queues = false;
+  bool flushes = false;
   bool rules = false;
   std::string without;
   bool verbose = false;
@@ -64,7 +65,7 @@ std::string command_line(const Flags& flags, uint64_t seed) {
          (flags.autopilot ? " --autopilot" : "") + (flags.restless ? " --restless" : "") +
          (flags.lasting_cuts ? " --lasting-cuts" : "") + (flags.causal ? " --causal" : "") +
          (flags.atomic ? " --atomic" : "") + (flags.transactions ? " --transactions" : "") +
-         (flags.queues ? " --queues" : "") +
+         (flags.queues ? " --queues" : "") + (flags.flushes ? " --flushes" : "") +
          (flags.without.empty() ? "" : " --without " + flags.without);
 }
 
@@ -159,6 +160,7 @@ int main(int argc, char** argv) {
                "clients with every kind of command in every run, likewise");
   app.add_flag("--transactions", flags.transactions, "transactions over several keys, likewise");
   app.add_flag("--queues", flags.queues, "workers that block for jobs, likewise");
+  app.add_flag("--flushes", flags.flushes, "clients that flush a database, likewise");
   app.add_option("--without", flags.without, "switch off one rule of moving data");
   app.add_flag("--rules", flags.rules,
                "switch off each rule of moving data in turn, and search for a seed that notices");
@@ -191,6 +193,7 @@ int main(int argc, char** argv) {
   options.atomic = flags.atomic;
   options.transactions = flags.transactions;
   options.queues = flags.queues;
+  options.flushes = flags.flushes;
   options.verbose = flags.verbose;
   if (!flags.without.empty()) {
     const auto rule = torc::sim::parse_rule(flags.without);

@@ -11,6 +11,7 @@
 #include "tests/sim/attrition.h"
 #include "tests/sim/causal_workload.h"
 #include "tests/sim/copies.h"
+#include "tests/sim/flush_workload.h"
 #include "tests/sim/history.h"
 #include "tests/sim/operators.h"
 #include "tests/sim/queue_workload.h"
@@ -50,6 +51,7 @@ class Run {
         atomic_(cluster_, shape_.atomic_clients, cluster_.random().fork("atomic")),
         transactions_(cluster_, shape_.transaction_clients, cluster_.random().fork("transactions")),
         queues_(cluster_, shape_.queue_workers, cluster_.random().fork("queues")),
+        flushes_(cluster_, shape_.flush_clients, cluster_.random().fork("flushes")),
         operators_(cluster_, shape_.operators, cluster_.random().fork("operators")) {
     if (options.autopilot) {
       attrition_.emplace(cluster_, options.nodes, shape_.cluster.out_after,
@@ -74,6 +76,7 @@ class Run {
     atomic_.check();
     transactions_.check();
     queues_.check();
+    flushes_.check();
     return result();
   }
 
@@ -129,6 +132,7 @@ class Run {
     atomic_.start();
     transactions_.start();
     queues_.start();
+    flushes_.start();
     // Among many other faults the autopilot has few chances.
     if (!faults_.active() && !(attrition_ && random_.coin())) faults_.start();
     if (options_.lasting_cuts) faults_.cut_until_healed();
@@ -141,6 +145,7 @@ class Run {
     atomic_.stop();
     transactions_.stop();
     queues_.stop();
+    flushes_.stop();
     if (!step(kDrainMax, [this] { return requests_running() == 0; })) {
       fail_stuck("requests still run after all faults have ended");
     }
@@ -154,6 +159,7 @@ class Run {
     atomic_.start();
     transactions_.start();
     queues_.start();
+    flushes_.start();
     operators_.start();
     if (!faults_.active()) faults_.start();
     if (options_.lasting_cuts) faults_.cut_until_healed();
@@ -165,6 +171,7 @@ class Run {
     atomic_.stop();
     transactions_.stop();
     queues_.stop();
+    flushes_.stop();
     if (!step(2 * kDrainMax,
               [this] { return operators_.requests_running() == 0 && requests_running() == 0; })) {
       fail_stuck("requests still run after all faults have ended");
@@ -206,6 +213,7 @@ class Run {
   void become_equal() {
     std::vector<std::string> keys = history_.keys();
     std::ranges::copy(atomic_.keys(), std::back_inserter(keys));
+    std::ranges::copy(flushes_.keys(), std::back_inserter(keys));
     std::string difference = "?";
     const Instant end = cluster_.now() + 6 * kSettleMax;
     while (cluster_.verdict().clean() && cluster_.now() < end && !difference.empty()) {
@@ -259,6 +267,7 @@ class Run {
       causal_.read_all(i);
       atomic_.read_all(i);
       transactions_.read_all(i);
+      flushes_.read_all(i);
       drain("the last causal or atomic reads are not answered");
     }
     check_all_served(before, "a healed cluster refuses a read");
@@ -273,7 +282,7 @@ class Run {
 
   size_t requests_running() const {
     return workload_.requests_running() + causal_.requests_running() + atomic_.requests_running() +
-           transactions_.requests_running() + queues_.requests_running();
+           transactions_.requests_running() + queues_.requests_running() + flushes_.requests_running();
   }
 
   void drain(const char* stuck) {
@@ -328,6 +337,7 @@ class Run {
         .atomic = atomic_.figures(),
         .transactions = transactions_.figures(),
         .jobs = queues_.jobs_taken(),
+        .flushes = flushes_.flushes(),
         .unavailable = work.unavailable,
         .timeouts = work.timeouts,
         .errors = work.errors,
@@ -375,6 +385,7 @@ class Run {
   AtomicWorkload atomic_;
   TransactionWorkload transactions_;
   QueueWorkload queues_;
+  FlushWorkload flushes_;
   Operators operators_;
   std::optional<Attrition> attrition_;
 };

@@ -35,6 +35,7 @@ struct SimulationOptions {
   bool transactions = false;
   // Some push jobs, and others block for them, likewise.
   bool queues = false;
+  bool flushes = false;
   bool verbose = false;
   // Every write reads what it replaces. The run is the same to the byte.
   bool joins_all_writes = false;

@@ -28,6 +28,7 @@ void SimulationFigures::add(const SimulationFigures& other) {
   disks_old += other.disks_old;
   transactions.add(other.transactions);
   jobs += other.jobs;
+  flushes += other.flushes;
   attrition.add(other.attrition);
   crashes += other.crashes;
   stops += other.stops;
@@ -65,7 +66,7 @@ std::string SimulationFigures::to_string() const {
          " absent (" + n(gets_expired) + " expired); causal: " + n(causal_writes) + " writes, " +
          n(causal_reads) + " reads\n" + atomic.to_string() +
          "\ntransactions and their reads: " + n(transactions.done) + " answered, " +
-         n(transactions.refused) + " not" + "\njobs taken: " + n(jobs) +
+         n(transactions.refused) + " not" + "\njobs taken: " + n(jobs) + "; flushes: " + n(flushes) +
          "\nnot answered so: " + n(unavailable) + " unavailable, " + n(timeouts) + " timeouts, " +
          n(errors) + " errors, " + n(unknown) + " unknown\n" + "faults: " + n(crashes) +
          " kills, " + n(stops) + " stops, " + n(mass_crashes) + " of many at once, " +

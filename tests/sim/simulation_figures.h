@@ -23,6 +23,7 @@ struct SimulationFigures {
   AtomicFigures atomic{};
   TransactionFigures transactions{};
   uint64_t jobs = 0;  // taken by blocking commands
+  uint64_t flushes = 0;
   uint64_t unavailable = 0;
   uint64_t timeouts = 0;
   uint64_t errors = 0;

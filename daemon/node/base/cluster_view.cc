@@ -1,6 +1,7 @@
 #include "daemon/node/base/cluster_view.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "placement/claim.h"
@@ -93,7 +94,10 @@ std::expected<ClusterView::Table, std::string> ClusterView::decode(
 }
 
 ClusterView::ClusterView(std::shared_ptr<const membership::Topology> topology, Table source)
-    : topology_(std::move(topology)), source_(std::move(source)) {}
+    : topology_(std::move(topology)), source_(std::move(source)) {
+  std::ranges::copy(topology_->body().flushes() | std::views::take(storage::kDatabases), flushes_.begin());
+  last_flush_ = std::ranges::max(flushes_);
+}
 
 std::string ClusterView::distinct_name(NodeId member) const {
   const pb::TopologyMember* const named = topology_->find(member);

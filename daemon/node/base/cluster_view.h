@@ -3,6 +3,7 @@
 // see half of the next. Built once per epoch by TopologyKeeper.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <expected>
 #include <map>
@@ -20,6 +21,7 @@
 #include "membership/instant.h"
 #include "membership/topology.h"
 #include "placement/ring_snapshot.h"
+#include "storage/flushes.h"
 
 namespace torc::node {
 
@@ -66,6 +68,15 @@ class ClusterView {
   std::span<const NodeId> former_owners(uint32_t partition) const { return source_.row(partition); }
   // The newest epoch in which the partition's owners, or their roles in a transition, changed.
   uint64_t changed_at(uint32_t partition) const { return newest().table.changed_at(partition); }
+
+  const storage::Flushes& flushes() const { return flushes_; }
+  // The epoch of the last flush: of any database, or of that of a stored key. 0: none.
+  uint64_t last_flush() const { return last_flush_; }
+  uint64_t last_flush(std::string_view key) const {
+    return last_flush_ == 0 || storage::is_internal(key) ? 0 : flushes_[storage::database_of(key)];
+  }
+  // Requests for the partition that are stamped with an earlier epoch have to begin anew.
+  uint64_t valid_from(uint32_t partition) const { return std::max(changed_at(partition), last_flush_); }
 
   // The epoch that opened the transition that is running; 0 when nothing moves.
   uint64_t transition_id() const { return transition_.id(); }
@@ -121,6 +132,8 @@ class ClusterView {
   pb::Transition transition_;    // without its tables and bits
   PartitionSet settled_;
   std::set<NodeId> uncounted_;
+  storage::Flushes flushes_{};
+  uint64_t last_flush_ = 0;
 };
 
 // How long a request may take.

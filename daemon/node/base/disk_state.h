@@ -43,6 +43,8 @@ class DiskState {
   // No write that this daemon keeps for other owners is older (HLC); 0: it keeps none. Set by
   // Handoff.
   uint64_t kept_hlc = 0;
+  // The store hides what this flush and the earlier ones have deleted. Set by the Flusher.
+  uint64_t last_flush = 0;
   // It refuses new values. Set by the Replica.
   bool is_disk_low = false;
   // As the shell has told. Set by the Node; the parts that write count what they take of the space.

@@ -1,4 +1,4 @@
-// InnerRequests: lets a part be a client of its own Node. Scripts and FLUSHDB are
+// InnerRequests: lets a part be a client of its own Node. Scripts and blocked commands are
 // made of ordinary requests, and so need no protocol of their own. Nothing is called back before
 // the call that has asked for it returns. Part of the Runtime.
 #pragma once

@@ -100,6 +100,7 @@ struct PutRequest {
   // Other members have acknowledged the write under this version, at level sloppy; now its owners
   // are to have it.
   std::optional<storage::Version> kept_under{};
+  uint64_t kept_flush = UINT64_MAX;  // of its record then: a later one has deleted it
   uint32_t commands = 1;  // as in GetRequest
   Chain chain{};
 
@@ -123,6 +124,7 @@ struct CausalPutRequest {
   // the same so that it counts once. Then values and context are not looked at.
   std::string sent{};
   bool is_stale = false;  // most likely it has counted long ago (repair/handoff.h)
+  uint64_t kept_flush = UINT64_MAX;  // as in PutRequest
 };
 
 // Lets whoever has sent steps take them back, on whichever thread they are to run. It is too late
@@ -202,12 +204,10 @@ struct ScriptRequest {
   std::vector<std::string> words{};  // the script, or digests
 };
 
-// FLUSHDB and FLUSHALL. It takes as long as it needs.
+// FLUSHDB and FLUSHALL. It may have to wait for another one first.
 struct FlushRequest {
   Level level{};
   std::optional<Database> database{};  // none: all
-
-  bool operator==(const FlushRequest&) const = default;
 };
 
 // The patterns of the keys that a client may see; null: all.
@@ -419,6 +419,7 @@ struct GetReply {
   // For WATCH, both HLCs: the last change of the key, 0 if none is known; this daemon's clock.
   uint64_t changed = 0;
   uint64_t read_at = 0;
+  uint64_t flush = 0;  // and the last one of its database
 
   std::string_view value() const { return std::string_view(record).substr(value_offset); }
 };

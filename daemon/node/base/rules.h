@@ -56,8 +56,11 @@ enum class Rule : uint8_t {
   kPagesFirst,        // pages are on a majority before the root that names them is stored
   kCheckpointAgreed,  // a checkpoint begins only from a root that a majority holds
   kFenceGeneration,   // pages are swept only once no root that names them can win any more
+  // Of flushes (epochs/README.md):
+  kFlushIsHeld,        // a flush is answered once a majority of each partition's owners has it
+  kUnknownAfterFlush,  // a retry behind a flush does not run again
 };
-constexpr uint8_t kRules = 44;
+constexpr uint8_t kRules = 46;
 
 class RuleSet {
  public:

@@ -226,6 +226,7 @@ class Attempt {
   uint32_t overtaken_ = 0;  // executions of these commands
   bool needs_checkpoint_ = false;
   std::vector<Sent> sent_;
+  uint64_t flush_ = 0;  // the last one of the key's database before these, or before the hold
   std::vector<Outcome> unsent_;               // of a run without an effect
   std::vector<Outcome>* outcomes_ = nullptr;  // either; for the clients, once this round is done
   RequestHead store_{};

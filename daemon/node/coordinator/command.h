@@ -60,6 +60,12 @@ struct Command {
         },
         request);
   }
+  // As in PutRequest.
+  uint64_t kept_flush() const {
+    if (const auto* const put = as<PutRequest>()) return put->kept_flush;
+    const auto* const causal = as<CausalPutRequest>();
+    return causal != nullptr ? causal->kept_flush : UINT64_MAX;
+  }
   // Whether it stands behind `before` in one pipeline, if they are neighbours in a line.
   bool follows(const Command& before) const { return pipeline != 0 && pipeline == before.pipeline; }
   // It writes the same whatever the key holds, unless that is causal or an intent.

@@ -97,6 +97,7 @@ Outcome Draft::run(const Command& command) {
     if (can_trim(base_.view(), facts_.closed_by_all)) raise_horizon();
     return {IntegerReply{}};
   }
+  if (command.kept_flush() < facts_.flush) return {PutReply{}};
   if (!command.is_blind()) need_time_for(record_.expiry_ms);
   if (const auto* const causal = command.as<CausalPutRequest>()) return put(*causal);
   if (const auto* const atomic = command.as<AtomicRequest>())
@@ -199,6 +200,7 @@ std::string Draft::intend(Key changed, std::string_view decision) {
   RecordView after = record_;
   after.version = facts_.ballot;
   after.log = log_after;
+  after.flush = facts_.flush;
   return storage::encode_intent(before, after, decision);
 }
 
@@ -207,13 +209,14 @@ std::string Draft::intend(Key changed, std::string_view decision) {
 std::string Draft::encode() const {
   if (facts_.is_weak && !record_.causal.empty())
     return storage::encode(
-        {.version = storage::kNeverWritten, .tombstone = true, .causal = record_.causal});
+        {.version = storage::kNeverWritten, .tombstone = true, .causal = record_.causal, .flush = facts_.flush});
   const std::string log = !facts_.is_blind
                               ? log_.encode({facts_.ballot.hlc, facts_.writer}, run_.has_effect)
                               : std::string(facts_.is_weak ? kWeakLog : "");
   RecordView record = record_;
   record.version = facts_.ballot;
   record.log = log;
+  record.flush = facts_.flush;
   return storage::encode(record);
 }
 
@@ -379,7 +382,7 @@ void Draft::raise_horizon() {
 bool Draft::is_as_watched(const pb::AtomicCommand& command) const {
   if (command.had_value() != (is_causal_ || !record_.tombstone)) return false;
   if (log_.changed != 0) return log_.changed == command.watched_hlc();
-  return command.watched_at() > log_.forgotten + kClockLag;
+  return command.watched_at() > log_.forgotten + kClockLag && command.watched_flush() == facts_.flush;
 }
 
 Outcome Draft::apply_steps(const pb::AtomicCommand& command) {

@@ -80,6 +80,7 @@ void Pages::ask(uint64_t operation, Reading& reading) {
     page.set_from(query.from);
     page.set_count(query.keys_max);
     page.set_is_repeated((round.asked >> owner & 1) != 0);
+    if (query.database) page.set_database(*query.database);
     if (query.after) page.set_after(*query.after);
     // Else a few live keys among many expired ones would take a round trip for each `count` of
     // those.

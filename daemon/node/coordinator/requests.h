@@ -33,7 +33,7 @@ struct StoreRequest {
   std::string key;
   RequestHead head{};  // its verb, time and lease
   std::string record{};
-  uint64_t epoch = UINT64_MAX;  // of the promises; it is refused if the owners have changed since
+  uint64_t epoch = UINT64_MAX;  // of the promises; it is refused if their round is outdated
   Level level{};
 };
 

@@ -40,8 +40,11 @@ class Round {
 
   uint64_t epoch() const { return epoch_; }
   uint32_t partition() const { return partition_; }
-  // The owners, or their roles, have changed since.
-  bool is_outdated() const { return cluster_.view->changed_at(partition_) > epoch_; }
+  // The owners, or their roles, have changed since; or there was a flush.
+  bool is_outdated(bool passes_flush = false) const {
+    const ClusterView& view = *cluster_.view;
+    return (passes_flush ? view.changed_at(partition_) : view.valid_from(partition_)) > epoch_;
+  }
   Link& link(uint32_t owner) const { return *links_of_[owner]; }
   std::optional<uint32_t> index_of(NodeId member) const;
 

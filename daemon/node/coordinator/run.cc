@@ -51,6 +51,7 @@ Outcome read_outcome(const Command& command, Copy&& base, const RunFacts& facts)
   reply.type = is_causal ? ValueType::kCausal : record.type;
   reply.changed = KeyLog::of(record).changed;
   reply.read_at = facts.clock;
+  reply.flush = facts.flush;
   reply.record = std::move(base.record);
   return outcome;
 }

@@ -162,7 +162,8 @@ void Transaction::on_grant(uint32_t place, Grant& grant) {
   window_.end();
   Part& part = parts_[place];
   if (step_ == Step::kLook) {
-    const storage::Version version = grant.base.view().version;
+    // A key that is absent twice may have been written and flushed in between.
+    const storage::Version version = std::max(grant.base.view().version, {grant.facts.flush, {}});
     const bool is_same = std::exchange(part.seen, version) == version && looks_ > 1;
     has_changed_ |= !grant.is_steady && !is_same;
   } else {

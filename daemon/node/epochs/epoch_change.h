@@ -75,6 +75,14 @@ struct EpochChange {
     std::optional<int64_t> hold_until_ms{};
   };
   std::optional<Policy> policy{};
+
+  // REQUIRES: nothing else.
+  struct Flush {
+    uint64_t epoch = 0;      // it is refused in any other
+    uint32_t databases = 0;  // a bit for each
+    uint64_t id = 0;
+  };
+  std::optional<Flush> flush{};
 };
 
 // Makes the members and parameters of `body`, which is before.next_body(), those after the joins,

@@ -228,6 +228,19 @@ SealedTopology set_policy(const ClusterView& view, const EpochChange::Policy& po
   return seal(body);
 }
 
+SealedTopology flush_databases(const ClusterView& view, const EpochChange::Flush& flush) {
+  constexpr int kIdsMax = 32;
+  if (flush.epoch != view.epoch()) return std::unexpected("the topology has moved on");
+  pb::TopologyBody body = view.topology().next_body();
+  body.clear_flushes();
+  for (storage::Database database = 0; database < storage::kDatabases; ++database)
+    body.add_flushes((flush.databases >> database & 1) != 0 ? body.epoch() : view.flushes()[database]);
+  auto& ids = *body.mutable_flush_ids();
+  if (ids.size() >= kIdsMax) ids.erase(ids.begin());
+  ids.Add(flush.id);
+  return seal(body);
+}
+
 }  // namespace
 
 bool is_force_needless(const ClusterView& view, const ChangeSteps& steps) {
@@ -288,6 +301,7 @@ SealedTopology first_epoch(pb::TopologyBody body) {
 }
 
 SealedTopology next_epoch(const ClusterView& view, const EpochChange& change) {
+  if (change.flush) return flush_databases(view, *change.flush);
   if (change.policy) return set_policy(view, *change.policy);
   if (change.migration) {
     pb::TopologyBody body = view.topology().next_body();

@@ -192,7 +192,8 @@ void Handoff::hand_over(const storage::ReadMetaResult& read) {
                                         .context = {},
                                         .is_oversize = true,
                                         .sent = std::string(record->causal),
-                                        .is_stale = reading_[i] < log_.restored_until()});
+                                        .is_stale = reading_[i] < log_.restored_until(),
+.kept_flush = record->flush});
       continue;
     }
     PutRequest request;
@@ -200,6 +201,7 @@ void Handoff::hand_over(const storage::ReadMetaResult& read) {
     request.value = record->value;
     request.tombstone = record->tombstone;
     request.kept_under = record->version;
+    request.kept_flush = record->flush;
     if (reading_[i] >= log_.old_until())
       request.written_at_ms = storage::Hlc::to_ms(record->version.hlc);
     if (const uint64_t at = record->expires_at(); at != 0) {

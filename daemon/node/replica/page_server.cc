@@ -34,6 +34,7 @@ void PageServer::on_request(const pb::Envelope& message) {
   storage::ReadPage read{page.partition(), page.from(), std::min(page.count(), kKeysMax),
                          kBytesMax};
   read.now_ms = page.now_ms();
+  if (page.has_database()) read.database = page.database() % storage::kDatabases;
   if (page.has_after()) read.after = page.after().substr(0, kStoredKeyBytesMax);
   pending_.emplace(++last_cookie_, request);
   runtime_.submit(*this, last_cookie_, std::move(read));
@@ -43,6 +44,7 @@ void PageServer::on_storage_done(uint64_t cookie, storage::StorageResult& result
   const Pending request = pending_.extract(cookie).mapped();
   guard_.watch(request.since, false, result.status);
   disk_.note_read(request.partition, result.status, false);
+  if (ownership_.has_flushed_since(request.asker.epoch)) return reply(request, pb::BUSY);
   if (result.status.ok())
     return reply(request, pb::OK, std::get<storage::ReadPageResult>(std::move(result.value)));
   reply(request, result.status.code() == StatusCode::kBusy ? pb::BUSY : pb::STORAGE_ERROR);

@@ -142,7 +142,8 @@ void Replica::ask(const Asker& asker, const Entry& entry, uint32_t partition, An
 }
 
 ReplyHead::Status Replica::check(const Asker& asker, const Entry& entry) const {
-  if (!ownership_.takes(asker.epoch, cluster_.view->partition_of(entry.key)) || disk_.is_doubtful)
+  const uint32_t partition = cluster_.view->partition_of(entry.key);
+  if (!ownership_.takes(asker.epoch, partition, entry.head.passes_flush != 0) || disk_.is_doubtful)
     return ReplyHead::kLater;
   return promises_.judge_store(entry.id, entry.head.time) == Promises::Passage::kFree ||
                  !runtime_.keeps(Rule::kCheckUnchanged)
@@ -288,7 +289,7 @@ ReplyHead::Status Replica::check_store(const Entry& entry, const RecordView& rec
   const size_t bytes = entry.record.size();
   // Large writes leave a half to the small ones.
   const size_t bytes_max = runtime_.config.replica_bytes_max / (runtime_.is_large(bytes) ? 2 : 1);
-  if (!ownership_.takes(epoch, store.partition) || storing_bytes_ >= bytes_max ||
+  if (!ownership_.takes(epoch, store.partition, entry.head.passes_flush != 0) || storing_bytes_ >= bytes_max ||
       storing_keys_ >= runtime_.config.replica_requests_max) {
     return ReplyHead::kLater;
   }

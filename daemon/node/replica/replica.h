@@ -51,8 +51,10 @@ class Replica final : public Part {
   // Gets the key and the bytes of each page of a collection that it is about to store.
   std::function<void(std::string_view, std::string_view)> on_page;
 
-  // Changes when a write enters the partition's queue, and when it is done.
-  uint32_t writes_of(uint32_t partition) const { return writes_[partition % writes_.size()]; }
+  // Changes when a write enters the partition's queue, when it is done, and by a flush.
+  uint32_t writes_of(uint32_t partition) const {
+    return writes_[partition % writes_.size()] + static_cast<uint32_t>(disk_.last_flush);
+  }
 
  private:
   struct Entry {

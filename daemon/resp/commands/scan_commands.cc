@@ -72,8 +72,7 @@ void flush(const Arguments& arguments, Connection& connection, Action& action) {
   const bool has_mode = arguments.size() == 2 &&
                         (equals_word(arguments[1], "SYNC") || equals_word(arguments[1], "ASYNC"));
   if (arguments.size() > 1 && !has_mode) return answer_error("ERR syntax error", action);
-  const bool is_linear = connection.write_level.kind == node::Level::kLinear;
-  node::FlushRequest asked{is_linear ? node::Level() : connection.write_level};
+  node::FlushRequest asked{connection.write_level};
   if (equals_word(arguments[0], "FLUSHDB")) asked.database = connection.database;
   request(asked, Rendering::kOk, action);
   action.is_barrier = true;

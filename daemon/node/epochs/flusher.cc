@@ -1,0 +1,159 @@
+#include "daemon/node/epochs/flusher.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "daemon/node/health/availability.h"
+
+namespace torc::node {
+
+// ---- For clients
+
+void Flusher::on_request(RequestId id, const FlushRequest& request, bool needs_all) {
+  next_.clients.push_back(id);
+  next_.databases |= request.database ? 1u << *request.database : (1u << storage::kDatabases) - 1;
+  next_.needs_all |= needs_all;
+  if (flush_.clients.empty()) begin();
+}
+
+void Flusher::begin() {
+  flush_ = std::exchange(next_, {});
+  flush_.id = runtime_.env.random();
+  flush_.began = runtime_.now.at;
+  advance();
+}
+
+void Flusher::advance() {
+  runtime_.deadlines.cancel(timer_);
+  timer_ = runtime_.deadlines.set(runtime_.now.at + kRepeatAfter, *this, 0);
+  const auto& decided = cluster_.view->topology().body().flush_ids();
+  if (flush_.epoch == 0 && std::ranges::contains(decided, flush_.id)) {
+    flush_.epoch = cluster_.view->last_flush();
+    flush_.decided_at = runtime_.now.at;
+  }
+  if (flush_.epoch != 0 && is_held_enough()) return end(PutReply{});
+  const Duration spent = runtime_.now.at - flush_.began;
+  if (!flush_.is_ordered && spent >= kPatience) {
+    return end(ErrorReply{ErrorReply::kUnavailable,
+                          cluster_.is_forked
+                              ? kForkedWords
+                              : "nothing has happened: a flush needs a majority of the members, "
+                                "and of the owners of each partition (see torc status)"});
+  }
+  if (spent >= request_timeout(*cluster_.view)) {
+    return end(ErrorReply{ErrorReply::kTimeout,
+                          flush_.epoch != 0
+                              ? "the flush is agreed, but too few owners are known to have it"
+                              : "outcome unknown: no majority is known to have agreed to the flush"});
+  }
+  flush_.epoch != 0 ? ask_members() : order();
+}
+
+// It counts only for the next epoch, so however often it is sent, the flush happens once.
+void Flusher::order() {
+  const ClusterView& view = *cluster_.view;
+  const auto lives = [this](NodeId member) { return cluster_.is_live(member); };
+  if (cluster_.is_forked || !membership::holds_for_most_voters(view.topology(), lives) ||
+      availability_of(view, lives).unavailable != 0) {
+    return;
+  }
+  std::vector<NodeId> proposers = membership::voters(view.topology());
+  std::erase_if(proposers, std::not_fn(lives));
+  std::ranges::stable_partition(proposers, [this](NodeId id) { return id == cluster_.self; });
+  const auto turn = static_cast<size_t>((runtime_.now.at - flush_.began) / kPatience);
+  send(proposers[turn % proposers.size()], view.epoch(), flush_.databases);
+  flush_.is_ordered = true;
+}
+
+void Flusher::ask_members() {
+  for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
+    if (!flush_.holders.contains({member.id()})) send({member.id()}, flush_.epoch, 0);
+  }
+}
+
+void Flusher::send(NodeId member, uint64_t epoch, uint32_t databases) {
+  pb::Envelope message;
+  pb::FlushOrder& order = *message.mutable_flush_order();
+  order.set_epoch(epoch);
+  order.set_databases(databases);
+  order.set_id(flush_.id);
+  runtime_.send_to(member, cluster_.address_of(member), Channel::kStream, message);
+}
+
+void Flusher::on_reply(const pb::Envelope& message) {
+  if (flush_.epoch == 0 || message.flush_reply().last_flush() < flush_.epoch) return;
+  if (flush_.holders.insert({message.from()}).second && is_held_enough()) end(PutReply{});
+}
+
+bool Flusher::is_held_enough() const {
+  if (!runtime_.keeps(Rule::kFlushIsHeld)) return true;
+  const ClusterView& view = *cluster_.view;
+  const auto holds = [this](NodeId member) { return flush_.holders.contains(member); };
+  // Any other member could still serve the old keys at a weak level.
+  const bool is_patient = runtime_.now.at < flush_.decided_at + kPatience;
+  const auto is_awaited = [&](const pb::TopologyMember& member) {
+    const NodeId id{member.id()};
+    return !holds(id) &&
+           ((is_patient && cluster_.is_live(id)) || (flush_.needs_all && view.counts(id)));
+  };
+  return std::ranges::none_of(view.topology().body().members(), is_awaited) &&
+         availability_of(view, holds).unavailable == 0;
+}
+
+void Flusher::end(const Reply& reply) {
+  runtime_.deadlines.cancel(std::exchange(timer_, 0));
+  for (const RequestId client : std::exchange(flush_, {}).clients) runtime_.answer(client, reply);
+  if (!next_.clients.empty()) begin();
+}
+
+void Flusher::on_deadline(uint64_t /*cookie*/) {
+  timer_ = 0;
+  advance();
+}
+
+// ---- For other members
+
+void Flusher::on_order(const pb::Envelope& message) {
+  const pb::FlushOrder& order = message.flush_order();
+  const NodeId from{message.from()};
+  if (cluster_.named_in_topology(from) == nullptr) return;
+  const uint64_t epoch = cluster_.view->epoch();
+  if (order.epoch() > epoch) topology_.behind(cluster_.address_of(from), order.epoch());
+  if (order.databases() == 0) {
+    askers_[from] = order.epoch();
+    return answer_askers();
+  }
+  if (order.epoch() < epoch && from != cluster_.self) topology_.tell(cluster_.address_of(from));
+  if (order.epoch() == epoch && proposed_.insert(order.id()).second)
+    propose_({.change = {.flush = EpochChange::Flush{epoch, order.databases(), order.id()}}});
+}
+
+void Flusher::answer_askers() {
+  std::erase_if(askers_, [this](const auto& asker) {
+    const auto& [member, epoch] = asker;
+    if (epoch > disk_.last_flush) return false;
+    pb::Envelope message;
+    message.mutable_flush_reply()->set_last_flush(disk_.last_flush);
+    runtime_.send_to(member, cluster_.address_of(member), Channel::kStream, message);
+    return true;
+  });
+}
+
+// ---- For the store
+
+void Flusher::on_view_changed() {
+  const ClusterView& view = *cluster_.view;
+  proposed_.clear();
+  std::erase_if(askers_, [&](const auto& asker) { return !view.topology().find(asker.first); });
+  if (std::exchange(marking_, view.last_flush()) != view.last_flush())
+    runtime_.submit(*this, marking_, storage::MarkFlushes{view.flushes(), disk_.is_disk_low});
+  if (!flush_.clients.empty()) advance();
+}
+
+// The store hides the records even if it could not write.
+void Flusher::on_storage_done(uint64_t cookie, storage::StorageResult& /*result*/) {
+  disk_.last_flush = cookie;
+  answer_askers();
+}
+
+}  // namespace torc::node
