@@ -196,7 +196,8 @@ StorageResult BatchExecutor::execute_scan(const StorageRequest& request) {
   }
   if (const auto* page = std::get_if<ReadPage>(&request.op)) {
     // Until a compaction has come by, a scan would have to pass all that is flushed.
-    if (page->database && overview_.flush_bounds.of(page->partition) < engine_.flushes().of(*page->database))
+    if (page->database &&
+        overview_.flush_bounds.of(page->partition) < engine_.flushes().of(*page->database))
       return {request.tag, {}, ReadPageResult{.keys = {}, .next = kPositionsEnd}};
     return answer(request.tag, read_page(engine_, *page));
   }

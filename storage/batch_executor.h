@@ -103,7 +103,7 @@ class BatchExecutor {
   const size_t value_bytes_max_;
   KeyCount keys_;
   Overview overview_;                    // the writer's own
-  bool has_unsaved_flushes_ = false;  // the writer's own
+  bool has_unsaved_flushes_ = false;     // the writer's own
   bool has_unsynced_ = false;            // the writer's own
   uint64_t batches_ = 0;                 // ever written to this store; the writer's own
   uint64_t disk_mark_min_ = 0;           // of any WriteMeta so far; the writer's own

@@ -16,8 +16,8 @@ bool precedes(const RecordView& a, const RecordView& b) {
                        : record.is_only_log() ? 2
                        : record.old           ? 3
                                               : 4;
-    return std::tuple(record.flush, format, record.old ? record.old->ballot : Version(), record.version,
-                      record.tombstone, !record.is_shed, record.value);
+    return std::tuple(record.flush, format, record.old ? record.old->ballot : Version(),
+                      record.version, record.tombstone, !record.is_shed, record.value);
   };
   return order(a) < order(b);
 }

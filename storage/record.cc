@@ -49,8 +49,7 @@ bool RecordView::operator==(const RecordView& other) const {
   const auto without_value = [](const RecordView& record) {
     // Does not compile when a field is added.
     const auto& [written, deleted, bytes, lifetime, siblings, writes, shed, kind, holder, former,
-                 flushed] =
-        record;
+                 flushed] = record;
     return std::tuple(written, deleted, bytes.size(), lifetime, siblings, writes, shed, kind,
                       holder, former, flushed);
   };
@@ -101,7 +100,8 @@ Result<RecordView> RecordView::parse(std::string_view encoded) {
 
 bool is_bare_value(std::string_view encoded) {
   if (encoded.size() < kFixedBytesMin) return false;
-  return encoded[0] == 0 ? (encoded[1] & ~(kHasType | kHasLog | kHasFlush) & 0xff) == 0 : is_old_bare_value(encoded);
+  return encoded[0] == 0 ? (encoded[1] & ~(kHasType | kHasLog | kHasFlush) & 0xff) == 0
+                         : is_old_bare_value(encoded);
 }
 
 uint64_t flush_of(std::string_view encoded) {

@@ -304,7 +304,8 @@ struct StorageRequest {
   uint64_t tag = 0;
   std::variant<ReadRecord, MergeRecord, ReadPage, ReadMeta, WriteMeta, ReadUsage, OpenSnapshot,
                CloseSnapshot, ReadBlock, StoreBlock, DropPartitions, ReadDigest, PurgeRecords,
-               BackupStep, FindGarbage, ShedValues, CountKeys, ReadRecords, MergeRecords, RunJob, MarkFlushes>
+               BackupStep, FindGarbage, ShedValues, CountKeys, ReadRecords, MergeRecords, RunJob,
+               MarkFlushes>
       op;
 };
 

@@ -1,6 +1,6 @@
-// Sweeper: what a compaction does with a record. It drops what is flushed, and the garbage that the owners of the
-// partition have agreed to purge, and has expired values shed their bytes (garbage.h). One thread
-// raises the marks; any number read them beside it.
+// Sweeper: what a compaction does with a record. It drops what is flushed, and the garbage that the
+// owners of the partition have agreed to purge, and has expired values shed their bytes
+// (garbage.h). One thread raises the marks; any number read them beside it.
 #pragma once
 
 #include <array>
@@ -46,7 +46,8 @@ struct Sweeper {
   // kReplace: by `marker`.
   Fate judge(std::string_view engine_key, std::string_view encoded, std::string& marker) const;
 
-  // All are durable, the flushes in the topology: a crash does not bring back what a compaction has dropped.
+  // All are durable, the flushes in the topology: a crash does not bring back what a compaction has
+  // dropped.
   FlushMarks flushes;
   PurgeMarks marks;
   std::atomic<uint64_t> past_ms = 0;  // the floor of the expiries (ms since the Unix epoch)

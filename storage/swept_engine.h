@@ -1,6 +1,6 @@
-// SweptEngine: an engine without its purged garbage and its flushed keys (flushes.h). To purge a partition is to store one mark.
-// From then on no read finds what is garbage by it, and compactions drop that when they come by
-// (sweeper.h). Threads as in engine.h. Used by BatchExecutor.
+// SweptEngine: an engine without its purged garbage and its flushed keys (flushes.h). To purge a
+// partition is to store one mark. From then on no read finds what is garbage by it, and compactions
+// drop that when they come by (sweeper.h). Threads as in engine.h. Used by BatchExecutor.
 #pragma once
 
 #include <cstdint>

@@ -506,7 +506,8 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
                        ", members: " + std::to_string(view.topology().body().members_size()) +
                        (view.transition_id() != 0
                             ? ", partitions to move: " + std::to_string(view.unsettled_count())
-                            : "") + (view.last_flush() == view.epoch() ? ", a flush" : ""));
+                            : "") +
+                       (view.last_flush() == view.epoch() ? ", a flush" : ""));
   if (before != nullptr) {
     // Gossip still knows those that have just gone.
     const auto is_live = [this](NodeId member) { return cluster_.is_live(member); };

@@ -74,7 +74,7 @@ bool check_rules(unsigned jobs, uint64_t seeds_max) {
     if (wrong) {
       std::printf("  %s--without %s --seed %" PRIu64 "\n      %s\n",
                   options.transactions ? "--transactions "
-                  : options.flushes ? "--flushes "
+                  : options.flushes    ? "--flushes "
                   : is_atomic          ? "--atomic "
                                        : "",
                   kRuleNames[i], wrong->seed, wrong->message.c_str());

@@ -282,7 +282,8 @@ class Run {
 
   size_t requests_running() const {
     return workload_.requests_running() + causal_.requests_running() + atomic_.requests_running() +
-           transactions_.requests_running() + queues_.requests_running() + flushes_.requests_running();
+           transactions_.requests_running() + queues_.requests_running() +
+           flushes_.requests_running();
   }
 
   void drain(const char* stuck) {

@@ -57,7 +57,8 @@ struct RequestHead {
   uint8_t may_retry = 0;  // kAsk: should its store be refused, it needs the log of the key
   uint8_t holds = 0;      // kAsk: its lock stops reads, too; kRead: such a hold stops it
   uint8_t gives_way = 0;  // kAsk: it waits for no lock
-  // kStore, kSettle, kCheck: it ends a write that has asked before a flush, and counts as before it.
+  // kStore, kSettle, kCheck: it ends a write that has asked before a flush, and counts as before
+  // it.
   uint8_t passes_flush = 0;
 };
 

@@ -95,7 +95,8 @@ std::expected<ClusterView::Table, std::string> ClusterView::decode(
 
 ClusterView::ClusterView(std::shared_ptr<const membership::Topology> topology, Table source)
     : topology_(std::move(topology)), source_(std::move(source)) {
-  std::ranges::copy(topology_->body().flushes() | std::views::take(storage::kDatabases), flushes_.begin());
+  std::ranges::copy(topology_->body().flushes() | std::views::take(storage::kDatabases),
+                    flushes_.begin());
   last_flush_ = std::ranges::max(flushes_);
 }
 

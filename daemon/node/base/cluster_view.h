@@ -76,7 +76,9 @@ class ClusterView {
     return last_flush_ == 0 || storage::is_internal(key) ? 0 : flushes_[storage::database_of(key)];
   }
   // Requests for the partition that are stamped with an earlier epoch have to begin anew.
-  uint64_t valid_from(uint32_t partition) const { return std::max(changed_at(partition), last_flush_); }
+  uint64_t valid_from(uint32_t partition) const {
+    return std::max(changed_at(partition), last_flush_);
+  }
 
   // The epoch that opened the transition that is running; 0 when nothing moves.
   uint64_t transition_id() const { return transition_.id(); }

@@ -101,7 +101,7 @@ struct PutRequest {
   // are to have it.
   std::optional<storage::Version> kept_under{};
   uint64_t kept_flush = UINT64_MAX;  // of its record then: a later one has deleted it
-  uint32_t commands = 1;  // as in GetRequest
+  uint32_t commands = 1;             // as in GetRequest
   Chain chain{};
 
   bool only_sets() const { return !tombstone && !written_at_ms && !kept_under; }
@@ -123,7 +123,7 @@ struct CausalPutRequest {
   // It was sent to owners or stand-ins as this log of updates (storage/causal.h), and has to stay
   // the same so that it counts once. Then values and context are not looked at.
   std::string sent{};
-  bool is_stale = false;  // most likely it has counted long ago (repair/handoff.h)
+  bool is_stale = false;             // most likely it has counted long ago (repair/handoff.h)
   uint64_t kept_flush = UINT64_MAX;  // as in PutRequest
 };
 

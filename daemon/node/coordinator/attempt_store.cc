@@ -42,7 +42,8 @@ bool Attempt::look_up_sent(const storage::RecordView& base) {
   outcomes_ = nullptr;
   if (sent_.empty() && hold_ == 0) return true;
   // The log has gone with the record. Blind writes count as just before the flush.
-  if (flush_ != context_.cluster.view->last_flush(key()) && runtime_.keeps(Rule::kUnknownAfterFlush)) {
+  if (flush_ != context_.cluster.view->last_flush(key()) &&
+      runtime_.keeps(Rule::kUnknownAfterFlush)) {
     if (hold_ != 0 || !are_all_blind()) {
       fail({ErrorReply::kTimeout, "the database was flushed meanwhile"});
       return false;

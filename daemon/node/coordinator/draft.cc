@@ -208,8 +208,10 @@ std::string Draft::intend(Key changed, std::string_view decision) {
 
 std::string Draft::encode() const {
   if (facts_.is_weak && !record_.causal.empty())
-    return storage::encode(
-        {.version = storage::kNeverWritten, .tombstone = true, .causal = record_.causal, .flush = facts_.flush});
+    return storage::encode({.version = storage::kNeverWritten,
+                            .tombstone = true,
+                            .causal = record_.causal,
+                            .flush = facts_.flush});
   const std::string log = !facts_.is_blind
                               ? log_.encode({facts_.ballot.hlc, facts_.writer}, run_.has_effect)
                               : std::string(facts_.is_weak ? kWeakLog : "");
@@ -382,7 +384,8 @@ void Draft::raise_horizon() {
 bool Draft::is_as_watched(const pb::AtomicCommand& command) const {
   if (command.had_value() != (is_causal_ || !record_.tombstone)) return false;
   if (log_.changed != 0) return log_.changed == command.watched_hlc();
-  return command.watched_at() > log_.forgotten + kClockLag && command.watched_flush() == facts_.flush;
+  return command.watched_at() > log_.forgotten + kClockLag &&
+         command.watched_flush() == facts_.flush;
 }
 
 Outcome Draft::apply_steps(const pb::AtomicCommand& command) {

@@ -29,7 +29,7 @@ struct RunFacts {
   bool may_be_out = false;             // as ClusterState tells
   uint64_t purged = 0;                 // the highest fence of the owners
   uint64_t closed_by_all = 0;          // their lowest, if all were read: no older update is missing
-  uint64_t flush = 0;  // the last one of the key's database
+  uint64_t flush = 0;                  // the last one of the key's database
   uint64_t clock = 0;                  // this daemon's HLC
   uint64_t past_ms = 0;                // what expires at or before it is over
   bool knows_time = false;             // and nothing else is

@@ -116,9 +116,9 @@ void StandIns::on_reply(const pb::Envelope& message) {
   if (reply.status() == pb::OK) running.holders.insert(from);
   if (reply.status() == pb::DISK_FULL) running.full.insert(from);
   if (running.holders.size() >= order.needed) {
-    for (const NodeId keeper : order.members) {
-      if (!running.holders.contains(keeper)) continue;
-      order.reply.kept_by += (order.reply.kept_by.empty() ? "" : " ") + cluster_.name_of(keeper);
+    for (const NodeId member : order.members) {
+      if (!running.holders.contains(member)) continue;
+      order.reply.kept_by += (order.reply.kept_by.empty() ? "" : " ") + cluster_.name_of(member);
     }
     end(at->first, std::move(order.reply));
   } else if (order.members.size() - running.full.size() < order.needed) {

@@ -2,7 +2,6 @@
 
 #include <tuple>
 
-#include "daemon/node/base/cleared_partitions.h"
 #include "daemon/node/base/durable_counter.h"
 #include "daemon/node/base/purge_fence.h"
 #include "daemon/node/identity/address_book.h"
@@ -32,7 +31,7 @@ std::vector<std::string> DurableState::names() {
           std::string(kAgreementName),
           std::string(ExpiryClock::kFloorName),
           std::string(PurgeFence::kName),
-          std::string(ClearedPartitions::kName),
+          std::string(kClearedName),
           std::string(ExpiryClock::kMajorityFloorName),
           std::string(AddressBook::kName),
           std::string(kTagsName)};

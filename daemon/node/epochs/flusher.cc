@@ -41,10 +41,10 @@ void Flusher::advance() {
                                 "and of the owners of each partition (see torc status)"});
   }
   if (spent >= request_timeout(*cluster_.view)) {
-    return end(ErrorReply{ErrorReply::kTimeout,
-                          flush_.epoch != 0
-                              ? "the flush is agreed, but too few owners are known to have it"
-                              : "outcome unknown: no majority is known to have agreed to the flush"});
+    return end(ErrorReply{
+        ErrorReply::kTimeout,
+        flush_.epoch != 0 ? "the flush is agreed, but too few owners are known to have it"
+                          : "outcome unknown: no majority is known to have agreed to the flush"});
   }
   flush_.epoch != 0 ? ask_members() : order();
 }

@@ -234,7 +234,8 @@ SealedTopology flush_databases(const ClusterView& view, const EpochChange::Flush
   pb::TopologyBody body = view.topology().next_body();
   body.clear_flushes();
   for (storage::Database database = 0; database < storage::kDatabases; ++database)
-    body.add_flushes((flush.databases >> database & 1) != 0 ? body.epoch() : view.flushes()[database]);
+    body.add_flushes((flush.databases >> database & 1) != 0 ? body.epoch()
+                                                            : view.flushes()[database]);
   auto& ids = *body.mutable_flush_ids();
   if (ids.size() >= kIdsMax) ids.erase(ids.begin());
   ids.Add(flush.id);

@@ -216,7 +216,8 @@ void TopologyKeeper::store_next() {
       const auto ring = claim(&before->ring(), topology->body());
       return ring && ring->placement_digest() == (*view)->ring().placement_digest();
     };
-    const bool is_claimed = before->transition_id() == 0 && (*view)->last_flush() != topology->epoch() &&
+    const bool is_claimed = before->transition_id() == 0 &&
+                            (*view)->last_flush() != topology->epoch() &&
                             !changes_only_settings(*before, *topology) &&
                             !differ_only_in_dataless(before->topology().body(), topology->body());
     if (is_claimed && !is_reproduced()) {

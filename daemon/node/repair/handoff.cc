@@ -193,7 +193,7 @@ void Handoff::hand_over(const storage::ReadMetaResult& read) {
                                         .is_oversize = true,
                                         .sent = std::string(record->causal),
                                         .is_stale = reading_[i] < log_.restored_until(),
-.kept_flush = record->flush});
+                                        .kept_flush = record->flush});
       continue;
     }
     PutRequest request;

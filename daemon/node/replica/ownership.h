@@ -4,10 +4,10 @@
 
 #include <cstdint>
 
-#include "daemon/node/base/cleared_partitions.h"
 #include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/disk_state.h"
 #include "daemon/node/base/runtime.h"
+#include "daemon/node/replica/cleared_partitions.h"
 
 namespace torc::node {
 
@@ -35,7 +35,8 @@ class Ownership {
            contains(view.next_owners(partition), cluster_.self);
   }
   bool can_read() const {
-    return !disk_.is_doubtful && cleared_.may_read() && disk_.last_flush == cluster_.view->last_flush();
+    return !disk_.is_doubtful && cleared_.may_read() &&
+           disk_.last_flush == cluster_.view->last_flush();
   }
   // A read that was taken under `epoch` may have missed what a later flush hides.
   bool has_flushed_since(uint64_t epoch) const { return epoch < cluster_.view->last_flush(); }

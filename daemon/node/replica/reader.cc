@@ -95,7 +95,8 @@ void Reader::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
   Pending pending = end(cookie);
   guard_.watch(pending.since, false, result.status);
   Answers answers;
-  if (result.status.code() == StatusCode::kBusy || ownership_.has_flushed_since(pending.asker.epoch)) {
+  if (result.status.code() == StatusCode::kBusy ||
+      ownership_.has_flushed_since(pending.asker.epoch)) {
     for (const Question& head : pending.heads) answers.add(head.round, ReplyHead::kLater);
   } else if (const auto* const reads = std::get_if<storage::ReadRecords>(&result.value)) {
     on_read(pending, *reads, answers);

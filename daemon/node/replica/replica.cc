@@ -289,8 +289,8 @@ ReplyHead::Status Replica::check_store(const Entry& entry, const RecordView& rec
   const size_t bytes = entry.record.size();
   // Large writes leave a half to the small ones.
   const size_t bytes_max = runtime_.config.replica_bytes_max / (runtime_.is_large(bytes) ? 2 : 1);
-  if (!ownership_.takes(epoch, store.partition, entry.head.passes_flush != 0) || storing_bytes_ >= bytes_max ||
-      storing_keys_ >= runtime_.config.replica_requests_max) {
+  if (!ownership_.takes(epoch, store.partition, entry.head.passes_flush != 0) ||
+      storing_bytes_ >= bytes_max || storing_keys_ >= runtime_.config.replica_requests_max) {
     return ReplyHead::kLater;
   }
   // A disk that has gone back in time would take what is older than the writes that it has lost.

@@ -14,9 +14,6 @@ namespace torc::node {
 
 class ClearedPartitions final : public Part {
  public:
-  // The durable name of the last transition that this was done for, as a durable_counter.
-  static constexpr std::string_view kName = "copy_ready";
-
   ClearedPartitions(Runtime& runtime, const ClusterState& cluster)
       : runtime_(runtime), cluster_(cluster) {}
 

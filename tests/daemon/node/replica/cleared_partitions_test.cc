@@ -1,4 +1,4 @@
-#include "daemon/node/base/cleared_partitions.h"
+#include "daemon/node/replica/cleared_partitions.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "daemon/node/base/cleared_partitions.h"
+#include "daemon/node/replica/cleared_partitions.h"
 
 #include <string>
 #include <utility>
@@ -21,7 +21,7 @@ void ClearedPartitions::on_view_changed() {
   ++dropping_;
   runtime_.submit(*this, kDrop, storage::DropPartitions{std::move(partitions)});
   runtime_.submit(*this, kNote,
-                  storage::WriteMeta{{{std::string(kName), encode_counter(transition)}}});
+                  storage::WriteMeta{{{std::string(kClearedName), encode_counter(transition)}}});
 }
 
 void ClearedPartitions::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
