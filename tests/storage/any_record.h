@@ -39,6 +39,7 @@ inline RecordView any_new_record() {
   RecordView record = any_write();
   if (record.version.hlc % 2 == 0) record.log = "log";
   if (record.version.hlc == 3) record.lock = "lock";
+  if (record.version.hlc == 4) record.flush = 9;
   if (record.tombstone) return record;
   if (record.version.node == NodeId{2}) record.expiry_ms = record.version.hlc;
   if (record.version.hlc == 2) record.type = ValueType::kList;

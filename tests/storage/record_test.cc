@@ -101,7 +101,7 @@ TEST_CASE("record: what no writer can have meant is refused") {
     char byte;
     std::string_view value;
   };
-  const std::array cases{Case{"an unknown flag", 1, '\x80', "v"},
+  const std::array cases{Case{"a flush that is cut off", 1, '\x80', "v"},
                          Case{"a tombstone with a value", 1, 1, "v"},
                          Case{"shed, but with its bytes", 1, 2, "v"},
                          Case{"an unknown type", 1, 4, "\6v"},

@@ -80,6 +80,40 @@ TEST_CASE("sweep: purged records stay hidden over a restart, and a compaction dr
   CHECK(live_keys(*executor) == 1000);
 }
 
+TEST_CASE("sweep: flushed records stay hidden over a restart, and a compaction drops them") {
+  const TempDir dir;
+  const auto engine = RocksEngine::open(dir.data()).value();
+  auto executor = std::make_unique<BatchExecutor>(*engine);
+  const std::string value(100, 'v');
+  const RecordView before{.version = kWritten, .value = value};
+  const RecordView after{.version = {4, NodeId{1}}, .value = "v", .flush = 7};
+  const std::string other = stored_key(1, "other");
+  const std::string own = std::string(kReservedPrefix) + "own";
+  store(*executor, "k", 100'000, before);
+  for (const std::string& prefix : {other, own}) store(*executor, prefix, 1, before);
+  const auto listed = [&](Database database) {
+    const ReadPage page{kPartition, 0, 1000, 1 << 20, {}, 0, database};
+    const PageKeys keys = ask<ReadPageResult>(*executor, page).keys;
+    size_t count = 0;
+    for ([[maybe_unused]] const auto& key : keys) ++count;
+    return count;
+  };
+  ask<WriteMetaResult>(*executor, MarkFlushes{{7}});
+  CHECK(live_keys(*executor) == 1);
+  CHECK(listed(0) == 0);
+  CHECK(listed(1) == 2);
+  CHECK(shrinks_below(*engine, 100'000));
+
+  store(*executor, "k", 1, after);
+  store(*executor, "k", 2, before);
+  executor = std::make_unique<BatchExecutor>(*engine);
+  CHECK(read(*executor, "k0") == encode(after));
+  CHECK(read(*executor, "k1").empty());
+  CHECK(read(*executor, other + "0") == encode(before));
+  CHECK(read(*executor, own + "0") == encode(before));
+  CHECK(listed(0) == 3);
+}
+
 TEST_CASE("sweep: expired values shed their bytes, and the copy still compares equal") {
   const TempDir dir;
   const auto engine = RocksEngine::open(dir.data()).value();

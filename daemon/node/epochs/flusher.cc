@@ -27,7 +27,7 @@ void Flusher::advance() {
   runtime_.deadlines.cancel(timer_);
   timer_ = runtime_.deadlines.set(runtime_.now.at + kRepeatAfter, *this, 0);
   const auto& decided = cluster_.view->topology().body().flush_ids();
-  if (flush_.epoch == 0 && std::ranges::contains(decided, flush_.id)) {
+  if (flush_.epoch == 0 && std::ranges::count(decided, flush_.id) != 0) {
     flush_.epoch = cluster_.view->last_flush();
     flush_.decided_at = runtime_.now.at;
   }
