@@ -1,7 +1,8 @@
 """What no other suite times: publish/subscribe, HyperLogLog, bit fields, causal keys, whole collections and more.
 
 Small requests come from 50 connections; those on a whole large collection, or a large bitmap, from one, which sends Valkey WAIT 1
-in place of WAITAOF. Valkey has no causal keys, and gets SET and GET in their place.
+in place of WAITAOF. Valkey has no causal keys, and gets SET and GET in their place. Large messages have five publishers: of 50,
+Valkey takes more than it delivers, until it disconnects the subscribers.
 """
 
 import contextlib
@@ -22,22 +23,23 @@ UNDECLARED = Script("return redis.call('INCR', 'undeclared:' .. ARGV[1])")
 KEYS = 10_000
 
 
-def deliveries(size: int, seconds: int, server: Server) -> Figures:
+def deliveries(size: int, publishers: int, seconds: int, server: Server) -> Figures:
     """The messages that a subscriber gets, of which each daemon has one."""
     with contextlib.ExitStack() as stack:
         subscribers = [stack.enter_context(socket.create_connection((HOST, port), 10)) for port in (server.ports * 3)[:3]]
         for subscriber in subscribers:
             subscriber.sendall(encode("SUBSCRIBE", "news"))
             subscriber.recv(1024)
-        load = Load(f"PUBLISH news {'m' * size}", seconds)
-        received = 0
+        load = Load(f"PUBLISH news {'m' * size}", seconds, connections=publishers)
+        received, room = 0, bytearray(1 << 24)
         with load.started(server) as finish:
             end = time.monotonic() + seconds
             while time.monotonic() < end:
                 for subscriber in select.select(subscribers, [], [], 0.1)[0]:
-                    if not (data := subscriber.recv(1 << 20)):
+                    # MSG_TRUNC drops the bytes without copying them, so that the reader keeps up.
+                    if not (count := subscriber.recv_into(room, 0, socket.MSG_TRUNC)):
                         raise Failure("a subscriber was disconnected")
-                    received += len(data)
+                    received += count
                 time.sleep(0.002)  # larger reads leave the cores to the servers
             figures = finish()
     return figures | {RATE: received / len(encode("message", "news", "m" * size)) / len(subscribers) / seconds}
@@ -49,7 +51,8 @@ def add_options(parser: Parser) -> None:
 
 
 def rows(options: Options) -> Rows:
-    servers, seconds, large = torc_beside(options, Valkey()), options.seconds, options.elements
+    valkey = Valkey(flags=["--client-output-buffer-limit", "pubsub 64mb 0 0"])  # as in torc
+    servers, seconds, large = torc_beside(options, valkey), options.seconds, options.elements
 
     def row(title: str, text: str, *steps: Step, keys: int = KEYS, connections: int = 50, in_valkey: str = "") -> Row:
         def measure(server: Server) -> Figures:
@@ -60,8 +63,8 @@ def rows(options: Options) -> Rows:
     def causal_keys(server: Server) -> None:
         (Fill(KEYS, "TORC.SETV causal:@k @v") if isinstance(server, Torc) else Fill(KEYS, "SET causal:@k @v"))(server)
 
-    for size in (100, 10_000):
-        yield Row(f"PUBLISH of {size:,} bytes to three subscribers", servers, partial(deliveries, size, seconds))
+    for size, publishers in [(100, 50), (10_000, 5)]:
+        yield Row(f"PUBLISH of {size:,} bytes to three subscribers", servers, partial(deliveries, size, publishers, seconds))
     dense = Fill(large, "e:@k", into="PFADD dense")
     yield row("PFADD in small HyperLogLogs", "PFADD sparse:@k e:@r SYNC")
     yield row("PFADD in one large HyperLogLog", "PFADD dense e:@r SYNC", dense)
