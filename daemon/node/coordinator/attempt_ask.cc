@@ -1,5 +1,6 @@
 // The first step of an Attempt: promises, locks and records from the owners.
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
 #include "daemon/node/coordinator/attempt.h"
@@ -125,6 +126,7 @@ bool Attempt::hears_others() {
 }
 
 void Attempt::conclude_read() {
+  assert(!ballot_ && locked_ == 0);
   const bool is_weak = !quorum_.are_majorities() || !runtime_.keeps(Rule::kReadAgreed) ||
                        storage::is_page_key(key());
   const Quorum majority = round_.majority();
@@ -206,6 +208,7 @@ void Attempt::conclude_heal() {
 }
 
 void Attempt::conclude_ask() {
+  assert(ballot_ && round_.majority().is_met_by(round_.answered));
   // Blind writes may count as just before another, which could have ended before the later ones
   // came.
   if (!are_all_blind()) take_more();

@@ -1,5 +1,6 @@
 // An Attempt as a member of a WriteGroup.
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
 #include "daemon/node/coordinator/attempt.h"
@@ -72,6 +73,7 @@ void Attempt::cut_group(uint32_t size, bool goes_alone) {
 }
 
 void Attempt::store_held() {
+  assert(is_holding() && group_->holding == group_->members);
   leave_group();
   hold_ = ballot_.hlc;
   held_by_ = round_.answered;

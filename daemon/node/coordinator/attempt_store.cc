@@ -1,5 +1,6 @@
 // The second and third step of an Attempt: its commands run, and the owners store the new record.
 #include <algorithm>
+#include <cassert>
 #include <memory>
 #include <utility>
 
@@ -171,6 +172,11 @@ void Attempt::on_run(Run run) {
 }
 
 void Attempt::take_run(Run run) {
+  assert(run.need == Run::Need::kNothing && group_ == nullptr);
+  assert(run.record.empty() || ballot_);
+  // One store for each ballot, and none of commands that have happened.
+  assert(!run.has_effect ||
+         (outcomes_ == nullptr && (sent_.empty() || sent_.back().ballot < ballot_.hlc)));
   if (!run.warning.empty()) runtime_.warn_of_client(run.warning);
   if (outcomes_ == nullptr) {
     taken_ = run.outcomes.size();
@@ -183,6 +189,8 @@ void Attempt::take_run(Run run) {
     return begin_storing(Verb::kCheck, hold_, round_.reachable());
   if (run.record.empty())
     return heal() != nullptr ? end_heal(round_.answered) : deliver(*outcomes_);
+  assert(mode_ == Mode::kWeak || quorum_.is_met_by(round_.answered) ||
+         !runtime_.keeps(Rule::kBlindAsks));
   record_ = std::move(run.record);
   if (auto* const causal = std::get_if<CausalPutRequest>(&commands_.front().request);
       causal != nullptr && mode_ == Mode::kWeak) {

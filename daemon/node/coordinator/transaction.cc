@@ -328,6 +328,7 @@ void Transaction::renew_later() {
 // ---- Run
 
 void Transaction::run() {
+  assert(looks_ > 0 || std::ranges::all_of(parts_, &Part::is_locked));
   step_ = Step::kRun;
   run_->take_time(context_.expiry.now_ms(), context_.expiry.begin_ms());
   run_->limits = runtime_.config.tree;
@@ -402,6 +403,7 @@ void Transaction::on_run(Run::Need need) {
 // ---- Store
 
 void Transaction::commit() {
+  assert(step_ == Step::kValidate && has_intents_ && !has_failed_);
   if (runtime_.now.at + kCommitTimeMin > deadline_) {
     fail(ErrorReply{ErrorReply::kUnavailable, "nothing has happened: its keys took too long"});
     return begin(Step::kResolve);

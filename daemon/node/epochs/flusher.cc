@@ -1,6 +1,7 @@
 #include "daemon/node/epochs/flusher.h"
 
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
 #include "daemon/node/health/availability.h"
@@ -152,6 +153,8 @@ void Flusher::on_view_changed() {
 
 // The store hides the records even if it could not write.
 void Flusher::on_storage_done(uint64_t cookie, storage::StorageResult& /*result*/) {
+  // Until the view has the flush, requests of the epoch before would find nothing.
+  assert(disk_.last_flush < cookie && cookie <= cluster_.view->last_flush());
   disk_.last_flush = cookie;
   answer_askers();
 }

@@ -1,6 +1,7 @@
 #include "daemon/node/replica/replica.h"
 
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
 #include "daemon/node/base/key_hash.h"
@@ -331,6 +332,7 @@ bool Replica::may_be_purged(uint32_t partition, uint64_t closed, const RecordVie
 
 void Replica::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
   const Stores stores = storing_.erase(cookie);
+  assert(storing_keys_ >= stores.stores.size() && storing_bytes_ >= stores.bytes);
   storing_keys_ -= stores.stores.size();
   storing_bytes_ -= stores.bytes;
   guard_.watch(stores.since, true, result.status);
