@@ -9,6 +9,7 @@ std::optional<Acceptor> Acceptor::decode(std::string_view bytes) {
   acceptor.promised_ = Ballot::from(state.promised());
   acceptor.accepted_ = Ballot::from(state.accepted());
   acceptor.record_ = std::move(*state.mutable_record());
+  acceptor.must_end_ = state.must_end();
   if (acceptor.epoch_ == 0 || acceptor.accepted_ > acceptor.promised_) return std::nullopt;
   if (acceptor.accepted_ && acceptor.record_.body().empty()) return std::nullopt;
   return acceptor;
@@ -17,6 +18,7 @@ std::optional<Acceptor> Acceptor::decode(std::string_view bytes) {
 std::string Acceptor::encode() const {
   pb::AcceptorState state;
   state.set_epoch(epoch_);
+  state.set_must_end(must_end_);
   promised_.to(*state.mutable_promised());
   if (accepted_) {
     accepted_.to(*state.mutable_accepted());
@@ -25,8 +27,9 @@ std::string Acceptor::encode() const {
   return state.SerializeAsString();
 }
 
-bool Acceptor::prepare(Ballot ballot) {
+bool Acceptor::prepare(Ballot ballot, bool must_end) {
   if (ballot < promised_) return false;
+  must_end_ |= must_end;
   promised_ = ballot;
   return true;
 }

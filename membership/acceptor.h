@@ -21,19 +21,21 @@ class Acceptor {
   std::string encode() const;
 
   // False, without a change, if a higher ballot was promised. Repeating the same ballot succeeds.
-  bool prepare(Ballot ballot);
+  bool prepare(Ballot ballot, bool must_end = false);
   bool accept(Ballot ballot, const pb::TopologyRecord& record);
 
   uint64_t epoch() const { return epoch_; }
   Ballot promised() const { return promised_; }
   Ballot accepted() const { return accepted_; }  // round 0: nothing yet
   const pb::TopologyRecord& record() const { return record_; }
+  bool must_end() const { return must_end_; }  // as in pb::Agreement
 
  private:
   uint64_t epoch_;
   Ballot promised_;
   Ballot accepted_;
   pb::TopologyRecord record_;
+  bool must_end_ = false;
 };
 
 }  // namespace torc::membership

@@ -42,7 +42,8 @@ bool EpochAgreement::may_propose() const {
 }
 
 bool EpochAgreement::is_unfinished() const {
-  return topology_ != nullptr && acceptor_.epoch() == deciding() && acceptor_.accepted();
+  return topology_ != nullptr && acceptor_.epoch() == deciding() &&
+         (acceptor_.accepted() || acceptor_.must_end());
 }
 
 pb::Agreement EpochAgreement::message(pb::Agreement::Kind kind, Ballot ballot) const {
@@ -100,7 +101,7 @@ pb::Agreement EpochAgreement::vote(const pb::Agreement& request) {
   const Ballot accepted = acceptor_.accepted();
   pb::Agreement answer;
   if (request.kind() == pb::Agreement::PREPARE) {
-    if (acceptor_.prepare(ballot)) {
+    if (acceptor_.prepare(ballot, request.must_end())) {
       answer = message(pb::Agreement::PROMISED, ballot);
       if (accepted) {
         accepted.to(*answer.mutable_accepted());
@@ -165,6 +166,7 @@ void EpochAgreement::propose(TopologyPtr own, Instant now) {
   assert(may_propose());
   assert(own == nullptr || fits(own->record()));
   now_ = now;
+  is_flush_ = own != nullptr && own->body().flush_epochs() != 0;
   if (own != nullptr && own->body().forced()) {
     std::vector<NodeId> left = survivors(electorate(*topology_), *own);
     proposer_.begin(std::move(left), Proposer::Quorum::kAll, std::move(own));
@@ -199,6 +201,7 @@ void EpochAgreement::ask(bool again) {
   pb::Agreement request =
       message(accepting ? pb::Agreement::ACCEPT : pb::Agreement::PREPARE, proposer_.ballot());
   if (accepting) *request.mutable_record() = proposer_.value()->record();
+  request.set_must_end(is_flush_);
   if (!proposer_.said_yes(self_)) deliver(self_, request);
   if (accepting || proposer_.said_yes(self_)) {
     for (const NodeId voter : proposer_.voters()) {

@@ -79,8 +79,11 @@ class EpochAgreement {
   bool own_is_out() const { return proposer_.own_is_out(); }
   // The voters whose answers are missing, and why. REQUIRES: a running proposal.
   std::map<NodeId, Proposer::Holdout> holdouts() const { return proposer_.holdouts(); }
-  // This voter has accepted a record for the next epoch, and does not know whether it was decided.
+  // This voter has accepted a record for the next epoch, or promised one that must end, and does
+  // not know whether it was decided.
   bool is_unfinished() const;
+  // Whoever completes it needs a record of its own, in case no voter has accepted any.
+  bool must_end() const { return acceptor_.must_end(); }
 
  private:
   struct Answer {
@@ -122,6 +125,7 @@ class EpochAgreement {
   std::vector<Answer> in_flight_;  // sent after the running one
 
   Proposer proposer_;
+  bool is_flush_ = false;     // its own record
   Instant wake_at_ = kNever;  // of the proposer: the next resend or the next round
   Duration resend_delay_ = kResendFirst;
   Instant round_since_{};

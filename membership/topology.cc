@@ -169,6 +169,7 @@ pb::TopologyBody Topology::next_body() const {
   next.set_epoch(body_.epoch() + 1);
   next.set_previous_digest(record_.digest());
   next.clear_forced();
+  next.clear_flush_epochs();
   if (body_.last_ancestor() != epoch() - 1) next.clear_ancestors();
   next.add_ancestors(record_.digest());
   next.set_last_ancestor(epoch());

@@ -497,8 +497,6 @@ void Node::Impl::on_state_ready() {
 
 void Node::Impl::on_view_changed(const ClusterView* before) {
   const ClusterView& view = *cluster_.view;
-  ownership_.on_view_changed();  // first: others may write to it at once
-  replica_.forget_promises();
   runtime_.metrics.epoch = view.epoch();
   runtime_.metrics.digest = view.digest();
   runtime_.env.log(LogLevel::kInfo,
@@ -508,6 +506,30 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
                             ? ", partitions to move: " + std::to_string(view.unsettled_count())
                             : "") +
                        (view.last_flush() == view.epoch() ? ", a flush" : ""));
+  if (before != nullptr && before->layout_epoch() == view.layout_epoch()) {
+    // Only flushes. They may be frequent, and must not begin moves and their timers anew.
+    replica_.on_flush();
+    gossip_.on_view_changed(before, state_.restarts());
+    follow_epoch();
+  } else {
+    on_layout_changed(before);
+  }
+  events_.look();
+}
+
+void Node::Impl::follow_epoch() {
+  disk_doubt_.on_view_changed();
+  agreement_.on_view_changed();
+  proposer_.on_view_changed();
+  flusher_.on_view_changed();
+  coordinator_.on_view_changed();
+  pages_.restart(false);
+}
+
+void Node::Impl::on_layout_changed(const ClusterView* before) {
+  const ClusterView& view = *cluster_.view;
+  ownership_.on_view_changed();  // first: others may write to it at once
+  replica_.forget_promises();
   if (before != nullptr) {
     // Gossip still knows those that have just gone.
     const auto is_live = [this](NodeId member) { return cluster_.is_live(member); };
@@ -545,19 +567,13 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
     service_.look();
   }
   expiry_clock_.count_floors();
-  disk_doubt_.on_view_changed();
-  agreement_.on_view_changed();
-  proposer_.on_view_changed();
-  flusher_.on_view_changed();
-  coordinator_.on_view_changed();
-  pages_.restart(false);
+  follow_epoch();
   cutover_.on_view_changed();
   copy_source_.on_view_changed();
   copy_receiver_.on_view_changed();
   cleanup_.on_view_changed();
   repairer_.on_view_changed();
   broker_.on_view_changed();
-  events_.look();
 }
 
 void Node::Impl::on_seed_moved(const Address& former, const Address& present) {

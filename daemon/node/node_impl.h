@@ -203,6 +203,9 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   void follow_catch_up();
   void on_state_ready();
   void on_view_changed(const ClusterView* before);
+  void on_layout_changed(const ClusterView* before);
+  // What any epoch needs, a flush too.
+  void follow_epoch();
 
   NodeConfig config_;
   Runtime runtime_;

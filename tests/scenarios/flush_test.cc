@@ -1,7 +1,9 @@
 // FLUSHDB and FLUSHALL: an epoch that hides all older records (daemon/node/epochs/README.md).
 #include <doctest/doctest.h>
 
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "tests/scenarios/write_story.h"
 
@@ -128,6 +130,65 @@ TEST_CASE("flush: a write that has read before it carries nothing over") {
   REQUIRE(story.run(kY, FlushRequest{}) == "OK");
   CHECK(story.finish(kX, late) == "42");
   CHECK(story.read(kZ, "k") == "(nothing)");
+}
+
+TEST_CASE("flush: a command that comes after it does not join a write from before") {
+  WriteStory story;
+  story.prepare("k", "100");
+  std::vector<pb::Envelope> promises;
+  story.node(kX).set_sieve([&](const pb::Envelope& message) {
+    if (message.has_batch_reply()) promises.push_back(message);
+    return message.has_batch_reply() || message.has_topology() || message.has_flush_order();
+  });
+  const auto before = story.begin(kX, flush_incr("k"));
+  story.run_for(milliseconds(20));
+  const std::vector<pb::Envelope> early = promises;
+  REQUIRE(story.run(kY, FlushRequest{}) == "OK");
+  const auto after = story.begin(kX, flush_incr("k"));
+  story.run_for(milliseconds(1));
+  story.node(kX).set_sieve([](const pb::Envelope& message) { return message.has_topology(); });
+  for (const pb::Envelope& message : early) story.node(kX).hand_over(message);
+  story.run_for(milliseconds(100));
+  story.node(kX).set_sieve([](const pb::Envelope&) { return false; });
+  story.await(before);
+  CHECK(story.await(after) == "TIMEOUT");
+}
+
+TEST_CASE("flush: that of another database lets a transaction go on") {
+  WriteStory story;
+  const auto late =
+      story.begin_and_stall(kX, calls_on({"a", "b"}, {{"INCR", "a"}, {"INCR", "b"}}), {kA, kB});
+  const uint64_t reads = story.node(kA).metrics().replica_reads;
+  REQUIRE(story.run(kY, FlushRequest{.database = 5}) == "OK");
+  CHECK(story.finish(kX, late) == "1 1");
+  CHECK(story.node(kA).metrics().replica_reads == reads);
+}
+
+TEST_CASE("flush: one that only its dead proposer has accepted never happens") {
+  FlushStory story;
+  std::optional<size_t> proposer;
+  for (size_t i = 0; i < story.size(); ++i) {
+    story.node(i).set_sieve([&](const pb::Envelope& message) {
+      if (message.agreement().kind() != pb::Agreement::ACCEPT) return false;
+      for (size_t from = 0; from < story.size(); ++from) {
+        if (message.sender() == story.node(from).peer().to_bytes()) proposer = from;
+      }
+      return true;
+    });
+  }
+  story.submit(0, FlushRequest{}, [](const node::Reply*) {});
+  story.run_for(milliseconds(200));
+  REQUIRE(proposer);
+  for (size_t i = 0; i < story.size(); ++i) {
+    story.crash(i);
+    story.node(i).set_sieve([](const pb::Envelope&) { return false; });
+    if (i != proposer) story.start(i);
+  }
+  story.run_for(seconds(30));
+  story.start(*proposer);
+  story.settle();
+  story.run_for(seconds(10));
+  CHECK(story.count_keys(*proposer) == 40);
 }
 
 TEST_CASE("flush: a SET that it has overtaken counts as before it") {

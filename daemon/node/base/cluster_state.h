@@ -23,6 +23,7 @@ class ClusterState {
   // Daemons that follow another topology were heard lately. Set by TopologyKeeper.
   bool is_forked = false;
   uint64_t told_epoch = 0;  // the highest that another member has told of. Set by TopologyKeeper.
+  Instant flush_expected_until{};  // some member has just ordered one. Set by the Flusher.
   // Where the members were last met, this daemon included; empty unless it has moved. Set by
   // AddressBook.
   std::map<NodeId, Address> last_met{};

@@ -3,7 +3,6 @@
 // see half of the next. Built once per epoch by TopologyKeeper.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <expected>
 #include <map>
@@ -70,15 +69,16 @@ class ClusterView {
   uint64_t changed_at(uint32_t partition) const { return newest().table.changed_at(partition); }
 
   const storage::Flushes& flushes() const { return flushes_; }
-  // The epoch of the last flush: of any database, or of that of a stored key. 0: none.
+  // The epoch of the last flush: of any database, of one, or of that of a stored key. 0: none.
   uint64_t last_flush() const { return last_flush_; }
-  uint64_t last_flush(std::string_view key) const {
+  uint64_t last_flush(std::optional<storage::Database> database) const {
+    return database ? flushes_[*database] : last_flush_;
+  }
+  uint64_t last_flush_of(std::string_view key) const {
     return last_flush_ == 0 || storage::is_internal(key) ? 0 : flushes_[storage::database_of(key)];
   }
-  // Requests for the partition that are stamped with an earlier epoch have to begin anew.
-  uint64_t valid_from(uint32_t partition) const {
-    return std::max(changed_at(partition), last_flush_);
-  }
+  // The last epoch that was no flush.
+  uint64_t layout_epoch() const { return epoch() - topology_->body().flush_epochs(); }
 
   // The epoch that opened the transition that is running; 0 when nothing moves.
   uint64_t transition_id() const { return transition_.id(); }

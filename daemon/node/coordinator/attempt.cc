@@ -64,7 +64,7 @@ void Attempt::start_round() {
   take_more();
   early_ = taken_;
   were_absent_ = 0;
-  if (sent_.empty() && hold_ == 0) flush_ = context_.cluster.view->last_flush(key());
+  if (sent_.empty() && hold_ == 0) flush_ = last_flush();
   if (!has_kept_hold()) return fail_in_order();
   if (mode_ == Mode::kStore) return store_given();
   if (!has_enough_owners() || (mode_ != Mode::kRead && !take_ballot())) return;
@@ -264,7 +264,8 @@ void Attempt::on_wake() {
 }
 
 void Attempt::on_view_changed() {
-  if (!round_.is_outdated(stage_ == Stage::kStoring && store_.passes_flush != 0)) return;
+  const bool passes_flush = stage_ == Stage::kStoring && store_.passes_flush != 0;
+  if (!round_.is_outdated(passes_flush ? 0 : last_flush())) return;
   if (runtime_.keeps(Rule::kFreshTally) || stage_ == Stage::kWaiting || stage_ == Stage::kRunning)
     return start_round();
   const ReplicaSet answered = round_.answered;

@@ -210,8 +210,8 @@ void Attempt::conclude_heal() {
 void Attempt::conclude_ask() {
   assert(ballot_ && round_.majority().is_met_by(round_.answered));
   // Blind writes may count as just before another, which could have ended before the later ones
-  // came.
-  if (!are_all_blind()) take_more();
+  // came. Before a flush the later ones would turn the store into a timeout.
+  if (!are_all_blind() && now() >= context_.cluster.flush_expected_until) take_more();
   RunFacts known = facts();
   if (wanted_ == Wanted::kIfTyped) return run({}, known);
   Copy& base = copies_.newest(round_.compared(), runtime_.keeps(Rule::kPreferBytes));

@@ -30,7 +30,7 @@ RunFacts Attempt::facts() const {
       .may_be_out = commands_.front().id >> 32 == kInnerConnection && context_.cluster.may_be_out(),
       .purged = has_read ? closed_highest_ : 0,
       .closed_by_all = has_read ? closed_by_all() : 0,
-      .flush = context_.cluster.view->last_flush(key()),
+      .flush = last_flush(),
       .clock = runtime_.hlc.read(0),
       .past_ms = std::max(now_ms.value_or(0), has_read ? floor_lowest_ : 0),
       .knows_time = now_ms.has_value(),
@@ -43,8 +43,7 @@ bool Attempt::look_up_sent(const storage::RecordView& base) {
   outcomes_ = nullptr;
   if (sent_.empty() && hold_ == 0) return true;
   // The log has gone with the record. Blind writes count as just before the flush.
-  if (flush_ != context_.cluster.view->last_flush(key()) &&
-      runtime_.keeps(Rule::kUnknownAfterFlush)) {
+  if (flush_ != last_flush() && runtime_.keeps(Rule::kUnknownAfterFlush)) {
     if (hold_ != 0 || !are_all_blind()) {
       fail({ErrorReply::kTimeout, "the database was flushed meanwhile"});
       return false;
@@ -210,7 +209,8 @@ void Attempt::take_run(Run run) {
 
 void Attempt::store_given() {
   auto& request = std::get<StoreRequest>(commands_.front().request);
-  if (context_.cluster.view->valid_from(round_.partition()) > request.epoch) return give_back();
+  if (std::max(context_.cluster.view->changed_at(round_.partition()), last_flush()) > request.epoch)
+    return give_back();
   if (!has_enough_owners()) return;
   if (record_.empty()) record_ = std::move(request.record);
   unsent_.assign(1, {PutReply()});
@@ -229,7 +229,8 @@ void Attempt::begin_storing(Verb verb, uint64_t time, ReplicaSet owners, uint16_
   copies_.clear();
   fetching_ = 0;
   store_ = {.round = round_id_, .time = time, .lease_ms = lease_ms, .verb = verb};
-  store_.passes_flush = mode_ == Mode::kWrite ? 1 : 0;
+  // A command that has joined after the ask may have come after the flush.
+  store_.passes_flush = mode_ == Mode::kWrite && taken_ <= early_ ? 1 : 0;
   store(owners);
   wake_after(kResendAfter);
 }

@@ -32,7 +32,8 @@ void Pages::start(Reading moved, uint32_t partition) {
 void Pages::restart(bool all) {
   std::vector<uint64_t> outdated;
   for (const auto& [operation, reading] : readings_) {
-    if (all || reading.round.is_outdated()) outdated.push_back(operation);
+    if (all || reading.round.is_outdated(cluster_.view->last_flush(reading.query.database)))
+      outdated.push_back(operation);
   }
   for (const uint64_t operation : outdated) {
     Reading reading = std::move(readings_.extract(operation).mapped());

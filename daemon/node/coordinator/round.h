@@ -3,6 +3,7 @@
 // both. Part of an Attempt, or of the reading of a page.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <bit>
 #include <cstdint>
@@ -40,10 +41,9 @@ class Round {
 
   uint64_t epoch() const { return epoch_; }
   uint32_t partition() const { return partition_; }
-  // The owners, or their roles, have changed since; or there was a flush.
-  bool is_outdated(bool passes_flush = false) const {
-    const ClusterView& view = *cluster_.view;
-    return (passes_flush ? view.changed_at(partition_) : view.valid_from(partition_)) > epoch_;
+  // The owners, or their roles, have changed since; or this flush is later.
+  bool is_outdated(uint64_t flush) const {
+    return std::max(cluster_.view->changed_at(partition_), flush) > epoch_;
   }
   Link& link(uint32_t owner) const { return *links_of_[owner]; }
   std::optional<uint32_t> index_of(NodeId member) const;

@@ -48,6 +48,7 @@ class AgreementLink final : public membership::AgreementEnv, public Part {
   // This daemon is proposing.
   bool is_running() const { return agreement_->phase() != membership::Proposer::Phase::kIdle; }
   bool is_unfinished() const { return agreement_->is_unfinished(); }
+  bool must_end() const { return agreement_->must_end(); }
   bool own_is_out() const { return agreement_->own_is_out(); }
   void propose(membership::TopologyPtr topology) {
     agreement_->propose(std::move(topology), runtime_.now.at);

@@ -78,6 +78,8 @@ struct EpochChange {
 
   // REQUIRES: nothing else.
   struct Flush {
+    static constexpr int kIdsMax = 32;  // that a topology remembers
+
     uint64_t epoch = 0;      // it is refused in any other
     uint32_t databases = 0;  // a bit for each
     uint64_t id = 0;

@@ -138,7 +138,8 @@ void EpochProposer::on_view_changed() {
   }
   finish_at_.reset();
   show_what_is_stuck();
-  joins_.on_view_changed();
+  if (std::exchange(layout_epoch_, view.layout_epoch()) != view.layout_epoch())
+    joins_.on_view_changed();
   advance();
 }
 
@@ -244,7 +245,11 @@ void EpochProposer::finish_what_others_began() {
     finish_at_ =
         runtime_.now.at + kFinishAfter + kFinishStep * static_cast<int64_t>(voters_before_self());
   }
-  if (runtime_.now.at >= *finish_at_) begin(Run::kFinishing, nullptr);
+  if (runtime_.now.at < *finish_at_) return;
+  // A flush that only its dead proposer has accepted would delete all that is written until that
+  // one returns. So a flush of nothing takes its epoch.
+  const EpochChange nothing{.flush = EpochChange::Flush{.epoch = cluster_.view->epoch()}};
+  begin(Run::kFinishing, agreement_.must_end() ? make(nothing).value_or(nullptr) : nullptr);
 }
 
 size_t EpochProposer::voters_before_self() const {

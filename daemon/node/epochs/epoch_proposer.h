@@ -104,6 +104,7 @@ class EpochProposer final : public Part {
   std::vector<Waiting> proposals_;
   std::vector<ProposalOutcome> outcomes_;
   JoinDesk joins_;
+  uint64_t layout_epoch_ = 0;  // that it was told of last
 
   Run run_ = Run::kNone;
   Instant run_since_;

@@ -34,20 +34,23 @@ void Flusher::advance() {
   }
   if (flush_.epoch != 0 && is_held_enough()) return end(PutReply{});
   const Duration spent = runtime_.now.at - flush_.began;
-  if (!flush_.is_ordered && spent >= kPatience) {
+  if (flush_.ordered_in == 0 && spent >= kPatience) {
     return end(ErrorReply{ErrorReply::kUnavailable,
                           cluster_.is_forked
                               ? kForkedWords
                               : "nothing has happened: a flush needs a majority of the members, "
                                 "and of the owners of each partition (see torc status)"});
   }
-  if (spent >= request_timeout(*cluster_.view)) {
+  const bool may_be_forgotten =
+      flush_.epoch == 0 && flush_.ordered_in != 0 &&
+      cluster_.view->epoch() > flush_.ordered_in + EpochChange::Flush::kIdsMax;
+  if (spent >= request_timeout(*cluster_.view) || may_be_forgotten) {
     return end(ErrorReply{
         ErrorReply::kTimeout,
         flush_.epoch != 0 ? "the flush is agreed, but too few owners are known to have it"
                           : "outcome unknown: no majority is known to have agreed to the flush"});
   }
-  flush_.epoch != 0 ? ask_members() : order();
+  flush_.epoch != 0 ? send(flush_.epoch) : order();
 }
 
 // It counts only for the next epoch, so however often it is sent, the flush happens once.
@@ -60,25 +63,24 @@ void Flusher::order() {
   }
   std::vector<NodeId> proposers = membership::voters(view.topology());
   std::erase_if(proposers, std::not_fn(lives));
-  std::ranges::stable_partition(proposers, [this](NodeId id) { return id == cluster_.self; });
+  // All daemons begin with the same one, so that proposers do not outbid each other.
   const auto turn = static_cast<size_t>((runtime_.now.at - flush_.began) / kPatience);
-  send(proposers[turn % proposers.size()], view.epoch(), flush_.databases);
-  flush_.is_ordered = true;
+  send(view.epoch(), flush_.databases, proposers[turn % proposers.size()]);
+  flush_.ordered_in = view.epoch();
 }
 
-void Flusher::ask_members() {
-  for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
-    if (!flush_.holders.contains({member.id()})) send({member.id()}, flush_.epoch, 0);
+void Flusher::send(uint64_t epoch, uint32_t databases, NodeId proposer) {
+  for (const pb::TopologyMember& named : cluster_.view->topology().body().members()) {
+    const NodeId member{named.id()};
+    if (flush_.holders.contains(member)) continue;
+    pb::Envelope message;
+    pb::FlushOrder& order = *message.mutable_flush_order();
+    order.set_epoch(epoch);
+    order.set_databases(databases);
+    order.set_id(flush_.id);
+    order.set_proposer(proposer.value);
+    runtime_.send_to(member, cluster_.address_of(member), Channel::kStream, message);
   }
-}
-
-void Flusher::send(NodeId member, uint64_t epoch, uint32_t databases) {
-  pb::Envelope message;
-  pb::FlushOrder& order = *message.mutable_flush_order();
-  order.set_epoch(epoch);
-  order.set_databases(databases);
-  order.set_id(flush_.id);
-  runtime_.send_to(member, cluster_.address_of(member), Channel::kStream, message);
 }
 
 void Flusher::on_reply(const pb::Envelope& message) {
@@ -124,6 +126,8 @@ void Flusher::on_order(const pb::Envelope& message) {
     askers_[from] = order.epoch();
     return answer_askers();
   }
+  cluster_.flush_expected_until = runtime_.now.at + kPatience;
+  if (order.proposer() != cluster_.self.value) return;
   if (order.epoch() < epoch && from != cluster_.self) topology_.tell(cluster_.address_of(from));
   if (order.epoch() == epoch && proposed_.insert(order.id()).second)
     propose_({.change = {.flush = EpochChange::Flush{epoch, order.databases(), order.id()}}});

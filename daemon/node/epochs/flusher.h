@@ -23,7 +23,7 @@ class Flusher final : public Part {
   // For a majority to be seen alive, for a proposer, and for members that are not needed.
   static constexpr Duration kPatience = std::chrono::seconds(1);
 
-  Flusher(Runtime& runtime, const ClusterState& cluster, DiskState& disk, TopologyKeeper& topology,
+  Flusher(Runtime& runtime, ClusterState& cluster, DiskState& disk, TopologyKeeper& topology,
           const Propose& propose)
       : runtime_(runtime), cluster_(cluster), disk_(disk), topology_(topology), propose_(propose) {}
 
@@ -44,8 +44,8 @@ class Flusher final : public Part {
     bool needs_all = false;
     uint64_t id = 0;
     Instant began{};
-    bool is_ordered = false;
-    uint64_t epoch = 0;  // that has it; 0: none is known
+    uint64_t ordered_in = 0;  // the epoch of its last order
+    uint64_t epoch = 0;       // that has it; 0: none is known
     Instant decided_at{};
     std::set<NodeId> holders{};  // of that epoch
   };
@@ -53,14 +53,14 @@ class Flusher final : public Part {
   void begin();
   void advance();
   void order();
-  void ask_members();
-  void send(NodeId member, uint64_t epoch, uint32_t databases);
+  // To the members that are not known to hold its epoch.
+  void send(uint64_t epoch, uint32_t databases = 0, NodeId proposer = {});
   bool is_held_enough() const;
   void end(const Reply& reply);
   void answer_askers();
 
   Runtime& runtime_;
-  const ClusterState& cluster_;
+  ClusterState& cluster_;
   DiskState& disk_;
   TopologyKeeper& topology_;
   const Propose& propose_;

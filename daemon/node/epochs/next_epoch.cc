@@ -229,15 +229,15 @@ SealedTopology set_policy(const ClusterView& view, const EpochChange::Policy& po
 }
 
 SealedTopology flush_databases(const ClusterView& view, const EpochChange::Flush& flush) {
-  constexpr int kIdsMax = 32;
   if (flush.epoch != view.epoch()) return std::unexpected("the topology has moved on");
   pb::TopologyBody body = view.topology().next_body();
+  body.set_flush_epochs(view.topology().body().flush_epochs() + 1);
   body.clear_flushes();
   for (storage::Database database = 0; database < storage::kDatabases; ++database)
     body.add_flushes((flush.databases >> database & 1) != 0 ? body.epoch()
                                                             : view.flushes()[database]);
   auto& ids = *body.mutable_flush_ids();
-  if (ids.size() >= kIdsMax) ids.erase(ids.begin());
+  if (ids.size() >= EpochChange::Flush::kIdsMax) ids.erase(ids.begin());
   ids.Add(flush.id);
   return seal(body);
 }

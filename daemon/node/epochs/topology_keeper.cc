@@ -217,7 +217,7 @@ void TopologyKeeper::store_next() {
       return ring && ring->placement_digest() == (*view)->ring().placement_digest();
     };
     const bool is_claimed = before->transition_id() == 0 &&
-                            (*view)->last_flush() != topology->epoch() &&
+                            (*view)->layout_epoch() == topology->epoch() &&
                             !changes_only_settings(*before, *topology) &&
                             !differ_only_in_dataless(before->topology().body(), topology->body());
     if (is_claimed && !is_reproduced()) {

@@ -143,7 +143,7 @@ void BackupDesk::answer(RequestId id, const storage::StorageResult& result) {
   ordered_json answer = {
       {"me", cluster_.name_of(cluster_.self)},
       {"cluster_id", NodeId{cluster_.view->topology().body().cluster_id()}.to_string()},
-      {"epoch", cluster_.view->epoch()},
+      {"epoch", cluster_.view->layout_epoch()},
       {"path", list.path},
       {"is_damaged", !disk_.unreadable.empty()},
       {"backups", std::move(backups)}};

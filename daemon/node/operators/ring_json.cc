@@ -57,7 +57,7 @@ std::string RingJson::text(bool shows_seed) {
     });
   }
   ordered_json head = {
-      {"cluster_id", hex(body.cluster_id())}, {"epoch", view.epoch()},
+      {"cluster_id", hex(body.cluster_id())}, {"epoch", view.layout_epoch()},
       {"digest", hex(view.digest())},         {"me", cluster_.name_of(cluster_.self)},
       {"policy", body.parameters().policy()}, {"partitions", ring.partitions()},
       {"replication", ring.replication()},    {"shortfall", ring.shortfall()},

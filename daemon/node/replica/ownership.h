@@ -2,6 +2,7 @@
 // a partition, and whether that copy may be read. Used by the parts of this room.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 #include "daemon/node/base/cluster_state.h"
@@ -22,24 +23,22 @@ class Ownership {
   void on_view_changed() { cleared_.on_view_changed(); }
 
   // Since `epoch` neither the partition's owners nor their roles have changed, so the sender
-  // addresses the same ones as this daemon would, and this daemon is one of them. Nor was there a
-  // flush.
-  bool takes(uint64_t epoch, uint32_t partition, bool passes_flush = false) const {
+  // addresses the same ones as this daemon would, and this daemon is one of them. And it knows
+  // `flush`, the last one that concerns its request.
+  bool takes(uint64_t epoch, uint32_t partition, uint64_t flush) const {
     const ClusterView& view = *cluster_.view;
     if (epoch > view.epoch() || partition >= view.partitions()) return false;
-    if (epoch < view.epoch() && runtime_.keeps(Rule::kStamp) &&
-        epoch < (passes_flush ? view.changed_at(partition) : view.valid_from(partition))) {
+    if (epoch < view.epoch() && epoch < std::max(view.changed_at(partition), flush) &&
+        runtime_.keeps(Rule::kStamp)) {
       return false;
     }
     return contains(view.owners(partition), cluster_.self) ||
            contains(view.next_owners(partition), cluster_.self);
   }
-  bool can_read() const {
-    return !disk_.is_doubtful && cleared_.may_read() &&
-           disk_.last_flush == cluster_.view->last_flush();
+  bool may_read(uint64_t epoch, uint32_t partition, uint64_t flush) const {
+    return takes(epoch, partition, flush) && !disk_.is_doubtful && cleared_.may_read() &&
+           disk_.last_flush >= flush;
   }
-  // A read that was taken under `epoch` may have missed what a later flush hides.
-  bool has_flushed_since(uint64_t epoch) const { return epoch < cluster_.view->last_flush(); }
 
  private:
   Runtime& runtime_;

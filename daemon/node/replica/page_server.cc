@@ -10,10 +10,12 @@ void PageServer::on_request(const pb::Envelope& message) {
   constexpr uint32_t kKeysMax = 1000;
   constexpr uint32_t kBytesMax = 64 * 1024;
   const pb::PageRequest& page = message.page();
-  const Pending request{{{message.from()}, Address::from_bytes(message.sender()), page.epoch()},
-                        page.operation(),
-                        page.partition(),
-                        runtime_.now.at};
+  const Pending request{
+      {{message.from()}, Address::from_bytes(message.sender()), page.epoch()},
+      page.operation(),
+      page.partition(),
+      runtime_.now.at,
+      page.has_database() ? std::optional(page.database() % storage::kDatabases) : std::nullopt};
   const Asker& asker = request.asker;
   if (asker.epoch > cluster_.view->epoch()) hooks_.behind(asker.address, asker.epoch);
   const auto is_same = [&](const auto& other) {
@@ -26,15 +28,16 @@ void PageServer::on_request(const pb::Envelope& message) {
   }
   const bool is_late =
       !pending_.empty() && request.since - pending_.begin()->second.since > kWaitMax;
-  if (!ownership_.takes(asker.epoch, request.partition) || !ownership_.can_read() || is_late ||
-      pending_.size() >= kWaitingMax) {
+  if (!ownership_.may_read(asker.epoch, request.partition,
+                           cluster_.view->last_flush(request.database)) ||
+      is_late || pending_.size() >= kWaitingMax) {
     return reply(request, pb::BUSY);
   }
   ++runtime_.metrics.replica_reads;
   storage::ReadPage read{page.partition(), page.from(), std::min(page.count(), kKeysMax),
                          kBytesMax};
   read.now_ms = page.now_ms();
-  if (page.has_database()) read.database = page.database() % storage::kDatabases;
+  read.database = request.database;
   if (page.has_after()) read.after = page.after().substr(0, kStoredKeyBytesMax);
   pending_.emplace(++last_cookie_, request);
   runtime_.submit(*this, last_cookie_, std::move(read));
@@ -44,7 +47,8 @@ void PageServer::on_storage_done(uint64_t cookie, storage::StorageResult& result
   const Pending request = pending_.extract(cookie).mapped();
   guard_.watch(request.since, false, result.status);
   disk_.note_read(request.partition, result.status, false);
-  if (ownership_.has_flushed_since(request.asker.epoch)) return reply(request, pb::BUSY);
+  if (request.asker.epoch < cluster_.view->last_flush(request.database))
+    return reply(request, pb::BUSY);
   if (result.status.ok())
     return reply(request, pb::OK, std::get<storage::ReadPageResult>(std::move(result.value)));
   reply(request, result.status.code() == StatusCode::kBusy ? pb::BUSY : pb::STORAGE_ERROR);

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 
 #include "daemon/node/base/topology_hooks.h"
 #include "daemon/node/replica/answers.h"
@@ -40,6 +41,7 @@ class PageServer final : public Part {
     uint64_t operation;
     uint32_t partition;
     Instant since;
+    std::optional<Database> database;
   };
 
   void reply(const Pending& request, pb::ReplicaStatus status, storage::ReadPageResult page = {});

@@ -9,6 +9,10 @@ namespace torc::node {
 
 void Promises::raise_floor(uint64_t hlc) {
   if (keeps_floor_) floor_ = std::max(floor_, hlc);
+  count_all_as_written(hlc);
+}
+
+void Promises::count_all_as_written(uint64_t hlc) {
   steady_from_ = writes_ = std::max(writes_ + 1, hlc);
 }
 

@@ -28,6 +28,8 @@ class Promises {
 
   // From now on all keys count as promised up to here.
   void raise_floor(uint64_t hlc);
+  // No read that has begun is steady.
+  void count_all_as_written(uint64_t hlc);
 
   // It is about to be asked for, or stored.
   void prefetch(KeyId key) const {

@@ -36,7 +36,7 @@ void Reader::submit(const Asker& asker) {
 }
 
 Reader::Pending Reader::begin(const Asker& asker) const {
-  return {asker, runtime_.now.at, fence_.closed(), expiry_.floor()};
+  return {asker, runtime_.now.at, fence_.closed(), expiry_.floor(), cluster_.view->last_flush()};
 }
 
 Reader::Pending Reader::end(uint64_t cookie) {
@@ -77,7 +77,8 @@ void Reader::read_alone(const Asker& asker, const Question& head, uint32_t parti
 void Reader::submit_alone(uint64_t cookie, std::string key, size_t seen_bytes) {
   const Pending& pending = *pending_.find(cookie);
   const Question& head = pending.heads.front();
-  if (ownership_.can_read() && ownership_.takes(pending.asker.epoch, pending.partition) &&
+  if (ownership_.may_read(pending.asker.epoch, pending.partition,
+                          cluster_.view->last_flush_of(key)) &&
       runtime_.now.at - pending.since < request_timeout(*cluster_.view)) {
     const size_t bytes_max = head.wanted == Wanted::kWhole ? head.record_bytes : 0;
     return runtime_.submit(
@@ -95,8 +96,7 @@ void Reader::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
   Pending pending = end(cookie);
   guard_.watch(pending.since, false, result.status);
   Answers answers;
-  if (result.status.code() == StatusCode::kBusy ||
-      ownership_.has_flushed_since(pending.asker.epoch)) {
+  if (result.status.code() == StatusCode::kBusy || pending.flush != cluster_.view->last_flush()) {
     for (const Question& head : pending.heads) answers.add(head.round, ReplyHead::kLater);
   } else if (const auto* const reads = std::get_if<storage::ReadRecords>(&result.value)) {
     on_read(pending, *reads, answers);

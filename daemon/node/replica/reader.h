@@ -52,6 +52,7 @@ class Reader final : public Part {
     // As they were before the read began.
     uint64_t closed = 0;
     uint64_t expiry_floor = 0;
+    uint64_t flush = 0;  // a later one may have hidden records from an asker that does not know it
     std::vector<Question> heads{};
     // Of a key that is read alone:
     uint32_t partition = 0;

@@ -102,7 +102,7 @@ void Replica::serve(const Asker& asker, std::string_view entries, uint64_t cooki
 void Replica::read(const Asker& asker, const Entry& entry, Answers& answers) {
   const RequestHead& head = entry.head;
   const uint32_t partition = cluster_.view->partition_of(entry.key);
-  if (!ownership_.takes(asker.epoch, partition) || !ownership_.can_read() || !reader_.has_room() ||
+  if (!ownership_.may_read(asker.epoch, partition, flush_for(entry)) || !reader_.has_room() ||
       waiting_bytes_ > runtime_.config.replica_bytes_max / 4) {
     return answers.add(head.round, ReplyHead::kLater);
   }
@@ -144,7 +144,7 @@ void Replica::ask(const Asker& asker, const Entry& entry, uint32_t partition, An
 
 ReplyHead::Status Replica::check(const Asker& asker, const Entry& entry) const {
   const uint32_t partition = cluster_.view->partition_of(entry.key);
-  if (!ownership_.takes(asker.epoch, partition, entry.head.passes_flush != 0) || disk_.is_doubtful)
+  if (!ownership_.takes(asker.epoch, partition, flush_for(entry)) || disk_.is_doubtful)
     return ReplyHead::kLater;
   return promises_.judge_store(entry.id, entry.head.time) == Promises::Passage::kFree ||
                  !runtime_.keeps(Rule::kCheckUnchanged)
@@ -290,8 +290,8 @@ ReplyHead::Status Replica::check_store(const Entry& entry, const RecordView& rec
   const size_t bytes = entry.record.size();
   // Large writes leave a half to the small ones.
   const size_t bytes_max = runtime_.config.replica_bytes_max / (runtime_.is_large(bytes) ? 2 : 1);
-  if (!ownership_.takes(epoch, store.partition, entry.head.passes_flush != 0) ||
-      storing_bytes_ >= bytes_max || storing_keys_ >= runtime_.config.replica_requests_max) {
+  if (!ownership_.takes(epoch, store.partition, flush_for(entry)) || storing_bytes_ >= bytes_max ||
+      storing_keys_ >= runtime_.config.replica_requests_max) {
     return ReplyHead::kLater;
   }
   // A disk that has gone back in time would take what is older than the writes that it has lost.

@@ -40,6 +40,7 @@ class Replica final : public Part {
   // The clock has passed promises that this daemon does not know: those of its last process, or of
   // the owners whose place it has taken.
   void forget_promises() { promises_.raise_floor(runtime_.hlc.read(0)); }
+  void on_flush() { promises_.count_all_as_written(runtime_.hlc.read(0)); }
 
   // `permit`: under which a large one has come. REQUIRES: the view is set.
   void on_batch(const pb::Envelope& message, Permit permit = {});
@@ -92,6 +93,9 @@ class Replica final : public Part {
     Permit queue{};    // for its place in the queue of the disk
   };
 
+  uint64_t flush_for(const Entry& entry) const {
+    return entry.head.passes_flush != 0 ? 0 : cluster_.view->last_flush_of(entry.key);
+  }
   void serve(const Asker& asker, std::string_view entries, uint64_t cookie);
   // Up to the first one that is malformed.
   void parse(std::string_view entries);
