@@ -23,7 +23,6 @@ node::Caller caller_of(Connection& connection) {
 pb::AtomicStep& add_call_step(pb::AtomicCommand& command, const node::Caller& caller,
                               std::string words, bool is_read_only) {
   pb::AtomicStep& step = *command.add_steps();
-  step.set_kind(pb::AtomicStep::CALL);
   step.set_value(std::move(words));
   step.set_is_read_only(is_read_only);
   step.set_wants_value(is_read_only);

@@ -62,7 +62,7 @@ bool existed(const node::Reply& reply) {
 
 void render_step(Rendering rendering, pb::StepOutcome& step, ReplyWriter& writer) {
   if (!step.error().empty()) return writer.error(step.error());
-  if (rendering == Rendering::kKept) return step.is_done() ? writer.simple("OK") : writer.null();
+  if (rendering == Rendering::kKept) return writer.simple("OK");
   writer.raw_from(*step.mutable_value());
 }
 

@@ -4,6 +4,7 @@
 #include <climits>
 #include <utility>
 
+#include "daemon/node/values/steps.h"
 #include "daemon/resp/wire.h"
 
 namespace torc::resp {
@@ -51,7 +52,6 @@ void Transaction::add(node::Request request, Rendering rendering, const StepFact
   node::Level asked;
   if (const auto* const atomic = std::get_if<node::AtomicRequest>(&request)) {
     use_key(atomic->key, !facts.replaces);
-    if (steps[0].kind() == pb::AtomicStep::SET) steps[0].set_key(atomic->key);  // it has no words
     asked = atomic->level;
   } else {
     const auto& several = std::get<node::TransactionRequest>(request);
@@ -74,9 +74,8 @@ std::optional<node::Request> Transaction::take_request() {
   if (keys.size() == 1) {
     node::AtomicRequest request{keys.begin()->first, std::move(keys.begin()->second.watch), level};
     request.command.mutable_steps()->Swap(command.mutable_steps());
-    for (pb::AtomicStep& step : *request.command.mutable_steps()) step.clear_key();
     // Whether the watched key has changed is to be told in any case.
-    if (request.command.steps().empty()) request.command.add_steps()->set_omits_value(true);
+    if (request.command.steps().empty()) node::add_call(request.command, {"PING"});
     return request;
   }
   node::TransactionRequest request{.keys = {}, .command = std::move(command), .level = level};

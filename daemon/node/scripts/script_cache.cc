@@ -3,18 +3,10 @@
 #include <utility>
 
 #include "daemon/node/values/script_record.h"
+#include "daemon/node/values/steps.h"
 #include "storage/stored_scripts.h"
 
 namespace torc::node {
-namespace {
-
-AtomicRequest scripts_request(pb::AtomicStep::Kind kind) {
-  AtomicRequest request{.key = storage::scripts_key(), .command = {}};
-  request.command.add_steps()->set_kind(kind);
-  return request;
-}
-
-}  // namespace
 
 const std::string* ScriptCache::find(const std::string& sha) const {
   const auto found = scripts_.find(sha);
@@ -49,9 +41,11 @@ void ScriptCache::take(const GetReply& read) {
 }
 
 void ScriptCache::add(std::string script, bool is_for_good, Instant deadline, Then then) {
-  AtomicRequest request = scripts_request(pb::AtomicStep::KEEP_SCRIPT);
-  request.command.mutable_steps(0)->set_script(script);
-  request.command.mutable_steps(0)->set_number(is_for_good ? 1 : 0);
+  AtomicRequest request{.key = storage::scripts_key(), .command = {}};
+  pb::AtomicStep& step = *request.command.add_steps();
+  step.set_kind(pb::AtomicStep::KEEP_SCRIPT);
+  step.set_script(script);
+  step.set_is_for_good(is_for_good);
   const auto on_added = [this, script = std::move(script), then = std::move(then)](Reply& reply) {
     const auto* const done = std::get_if<AtomicReply>(&reply);
     if (done == nullptr) return then(&std::get<ErrorReply>(reply));
@@ -67,12 +61,12 @@ void ScriptCache::add(std::string script, bool is_for_good, Instant deadline, Th
 }
 
 void ScriptCache::flush(Then then) {
-  runtime_.inner.ask(scripts_request(pb::AtomicStep::DELETE), {},
-                     [this, then = std::move(then)](Reply& reply) {
-                       if (const auto* const error = std::get_if<ErrorReply>(&reply))
-                         return then(error);
-                       runtime_.inner.at(runtime_.now.at + kLease, [then] { then(nullptr); });
-                     });
+  AtomicRequest request{.key = storage::scripts_key(), .command = {}};
+  add_call(request.command, {"DEL", request.key});
+  runtime_.inner.ask(std::move(request), {}, [this, then = std::move(then)](Reply& reply) {
+    if (const auto* const error = std::get_if<ErrorReply>(&reply)) return then(error);
+    runtime_.inner.at(runtime_.now.at + kLease, [then] { then(nullptr); });
+  });
 }
 
 }  // namespace torc::node

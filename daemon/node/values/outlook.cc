@@ -1,44 +1,58 @@
 #include "daemon/node/values/outlook.h"
 
-#include "daemon/node/values/step_options.h"
+#include <expected>
+#include <type_traits>
+#include <utility>
+
 #include "daemon/node/values/types/blocking_pops.h"
 #include "daemon/node/values/types/stream_words.h"
+#include "daemon/node/values/types/write_options.h"
 #include "daemon/node/values/words.h"
 
 namespace torc::node::outlooks {
 namespace {
 
-Outlook of_options(const ParsedStep& step, std::string_view value = {}) {
-  if (!step) return {.error = step.error(), .value = value};
-  Outlook outlook{.value = value, .compared_bytes = step->expected().size()};
-  if (step->has_expires_in_ms()) outlook.expires_in_ms = step->expires_in_ms();
-  if (step->has_expires_at_ms()) outlook.expires_at_ms = step->expires_at_ms();
-  outlook.reveals = outlook.has_large_reply = step->wants_value();
-  outlook.replaces = step->kind() == pb::AtomicStep::SET && !step->wants_value() &&
-                     step->condition() == pb::AtomicStep::ALWAYS;
-  outlook.is_blind_set = outlook.replaces && !step->keeps_expiry();
-  return outlook;
-}
-
-// Nullopt if the words are wrong: then it runs at once, and says why.
-template <typename Parse>
-std::optional<Blocking> blocking_in(const Arguments& arguments, Parse parse) {
+// What `read` makes of the words, or the error for the client.
+template <typename Read>
+auto read_words(const Arguments& arguments, Read read)
+    -> std::expected<std::invoke_result_t<Read, Call&>, std::string> {
   Caller caller;
   Keyspace no_keys;
   std::string unused;
   Call call(arguments, caller, no_keys, unused);
-  std::optional<Blocking> blocking = parse(call);
-  if (call.failed()) blocking.reset();
-  return blocking;
+  auto result = read(call);
+  if (call.failed()) return std::unexpected(call.take_error());
+  return result;
+}
+
+// Nullopt if the words are wrong: then it runs at once, and says why.
+template <typename Read>
+std::optional<Blocking> blocking_in(const Arguments& arguments, Read read) {
+  auto blocking = read_words(arguments, read);
+  if (!blocking) return std::nullopt;
+  return *std::move(blocking);
+}
+
+template <typename T>
+std::string error_in(const std::expected<T, std::string>& words) {
+  return words ? std::string() : words.error();
+}
+
+Outlook of_set(const std::expected<commands::SetOptions, std::string>& options,
+               std::string_view value) {
+  if (!options) return {.error = options.error(), .value = value};
+  const bool replaces =
+      !options->answers_former && options->condition == commands::SetOptions::Condition::kAlways;
+  return {.value = value,
+          .compared_bytes = options->expected.size(),
+          .expiry = options->expiry,
+          .reveals = options->answers_former,
+          .has_large_reply = options->answers_former,
+          .replaces = replaces,
+          .is_blind_set = replaces && !options->keeps_expiry};
 }
 
 }  // namespace
-
-Outlook add(const Arguments& arguments) {
-  Outlook outlook = arguments.size() > 2 ? of_options(parse_add(arguments)) : Outlook();
-  outlook.reveals = true;
-  return outlook;
-}
 
 Outlook bitfield(const Arguments& arguments) {
   constexpr size_t kFewWordsMax = 1024;  // their answers have less than 8 KiB
@@ -68,12 +82,19 @@ Outlook exchange(const Arguments& arguments) {
 }
 
 Outlook expire(const Arguments& arguments) {
-  return of_options(parse_expire(arguments));
+  return {.error = error_in(read_words(arguments, commands::expire_options))};
 }
 
 Outlook getex(const Arguments& arguments) {
   if (arguments.size() == 2) return {.only_reads = true, .reveals = true};
-  return of_options(parse_getex(arguments));
+  return {.error = error_in(read_words(arguments, commands::getex_expiry)),
+          .reveals = true,
+          .has_large_reply = true};
+}
+
+Outlook incr(const Arguments& arguments) {
+  if (arguments.size() == 2) return {.reveals = true};
+  return {.error = error_in(read_words(arguments, commands::increment_of)), .reveals = true};
 }
 
 Outlook incrbyfloat(const Arguments& arguments) {
@@ -86,15 +107,16 @@ Outlook mset(const Arguments& arguments) {
 
 Outlook set(const Arguments& arguments) {
   if (arguments.size() == 3) return {.value = arguments[2], .replaces = true, .is_blind_set = true};
-  return of_options(parse_set(arguments), arguments[2]);
+  return of_set(read_words(arguments, commands::set_options), arguments[2]);
 }
 
 Outlook setex(const Arguments& arguments) {
-  return of_options(parse_setex(arguments), arguments[3]);
+  return of_set(read_words(arguments, commands::setex_options), arguments[3]);
 }
 
 Outlook setrange(const Arguments& arguments) {
-  return of_options(parse_setrange(arguments), arguments[3]);
+  return {.error = error_in(read_words(arguments, commands::setrange_offset)),
+          .value = arguments[3]};
 }
 
 Outlook stream_subcommand(const Arguments& arguments) {

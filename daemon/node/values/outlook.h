@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "daemon/node/values/arguments.h"
+#include "daemon/node/values/expiry.h"
 
 namespace torc::node {
 
@@ -21,25 +22,22 @@ struct Blocking {
 };
 
 struct Outlook {
-  std::string error{};        // its answer whatever the keys hold; empty: it has to run
-  bool is_refused = false;    // that error discards a transaction, as a wrong arity does
-  std::string_view value{};   // the string that it brings
-  size_t compared_bytes = 0;  // of a second one, that the key must have
-  // The expiry that it sets: from now, or since the Unix epoch.
-  std::optional<int64_t> expires_in_ms{};
-  std::optional<int64_t> expires_at_ms{};
+  std::string error{};           // its answer whatever the keys hold; empty: it has to run
+  bool is_refused = false;       // that error discards a transaction, as a wrong arity does
+  std::string_view value{};      // the string that it brings
+  size_t compared_bytes = 0;     // of a second one, that the key must have
+  Expiry expiry{};               // of a blind set
   bool only_reads = false;       // though its row says that it writes
   bool reveals = false;          // it is refused without the right to read
   bool has_large_reply = false;  // it writes, and its reply can be as large as a value
   bool replaces = false;         // all its keys, and needs none of their values
-  bool is_blind_set = false;     // it stores `value` with that expiry, and answers OK
+  bool is_blind_set = false;     // it stores `value` with `expiry`, and answers OK
   std::optional<Blocking> blocking{};
 };
 
 // The last column of command_table.cc. REQUIRES: the command takes so many words.
 namespace outlooks {
 
-Outlook add(const Arguments& arguments);
 Outlook bitfield(const Arguments& arguments);
 Outlook blocking_pop(const Arguments& arguments);
 Outlook brings_value(const Arguments& arguments);  // as its third word
@@ -47,6 +45,7 @@ Outlook del(const Arguments& arguments);
 Outlook exchange(const Arguments& arguments);
 Outlook expire(const Arguments& arguments);
 Outlook getex(const Arguments& arguments);
+Outlook incr(const Arguments& arguments);
 Outlook incrbyfloat(const Arguments& arguments);
 Outlook mset(const Arguments& arguments);
 Outlook set(const Arguments& arguments);

@@ -20,7 +20,7 @@ pb::StepOutcome keep_script(const pb::AtomicStep& step, Key& key) {
   pb::StepOutcome outcome;
   storage::Elements entries =
       storage::script_entries_in(key.state.value ? *key.state.value : std::string_view());
-  const std::string added = (step.number() != 0 ? kLoaded : kEvaluated) + step.script();
+  const std::string added = (step.is_for_good() ? kLoaded : kEvaluated) + step.script();
   const auto known = std::ranges::find_if(
       entries, [&](std::string_view entry) { return entry.substr(1) == step.script(); });
   if (known != entries.end()) {
@@ -53,7 +53,6 @@ pb::StepOutcome keep_script(const pb::AtomicStep& step, Key& key) {
   }
   key.state = {.value = kept.take()};
   key.is_written = true;
-  outcome.set_is_done(true);
   return outcome;
 }
 

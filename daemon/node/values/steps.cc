@@ -1,13 +1,17 @@
 #include "daemon/node/values/steps.h"
 
 #include <algorithm>
+#include <cassert>
+#include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "daemon/node/values/command_table.h"
+#include "daemon/node/values/expiry.h"
 #include "daemon/node/values/lua/script.h"
 #include "daemon/node/values/script_record.h"
-#include "daemon/node/values/simple_steps.h"
+#include "storage/tree/layout.h"
 #include "storage/tree/ordered_map.h"
 
 namespace torc::node {
@@ -19,7 +23,7 @@ pb::AtomicOutcome all_refused(const pb::AtomicCommand& command, const char* erro
   return outcome;
 }
 
-bool has_reply(const pb::AtomicStep& step) {
+bool runs_commands(const pb::AtomicStep& step) {
   return step.kind() == pb::AtomicStep::CALL || step.kind() == pb::AtomicStep::SCRIPT;
 }
 
@@ -39,27 +43,31 @@ pb::StepOutcome run_call_step(const pb::AtomicStep& step, Keyspace& keyspace) {
   return outcome;
 }
 
+pb::StepOutcome restore(const pb::AtomicStep& step, Key& key, Keyspace& keyspace) {
+  pb::StepOutcome outcome;
+  if (key.state.type == ValueType::kCausal) {
+    outcome.set_error(kCausalKey);
+    return outcome;
+  }
+  const auto type = static_cast<ValueType>(step.type());
+  std::optional<std::string> root;
+  if (!storage::tree::stays_flat(type, step.value(), keyspace.limits))
+    root = storage::tree::root_of(type, step.value(), keyspace.limits);
+  key.state.value = std::move(root).value_or(step.value());
+  key.state.type = type;
+  Expiry expiry;
+  if (step.has_expires_at_ms()) expiry.at_ms = step.expires_at_ms();
+  set_expiry(key, expiry, keyspace);
+  return outcome;
+}
+
 pb::StepOutcome run_step(const pb::AtomicStep& step, Keyspace& keyspace) {
   if (step.kind() == pb::AtomicStep::CALL) return run_call_step(step, keyspace);
   if (step.kind() == pb::AtomicStep::SCRIPT) return run_script(step, keyspace);
-  Key unknown;
-  Key* const found = keyspace.find(step.key());
-  Key& key = found != nullptr ? *found : unknown;
-  return step.kind() == pb::AtomicStep::KEEP_SCRIPT ? keep_script(step, key)
-                                                    : run_simple_step(step, key, keyspace);
-}
-
-// What the simple steps on one key can return at most, if that is above their limit; else 0.
-size_t refused_bytes(const pb::AtomicCommand& command, const AtomicState& state) {
-  size_t value = state.value ? state.value->size() : 0;
-  size_t bytes = 0;
-  for (const pb::AtomicStep& step : command.steps()) {
-    if (returns_value(step)) bytes += value;
-    const bool appends = step.kind() == pb::AtomicStep::APPEND;
-    value = appends ? value + step.value().size() : std::max(value, step.value().size());
-    if (range_end(step) <= kValueBytesMax) value = std::max(value, range_end(step));
-  }
-  return bytes > command.returned_bytes_max() ? bytes : 0;
+  Key* const key = keyspace.find(step.key());
+  assert(key != nullptr);
+  return step.kind() == pb::AtomicStep::RESTORE ? restore(step, *key, keyspace)
+                                                : keep_script(step, *key);
 }
 
 // What a blocked command could take from a key that was written.
@@ -74,25 +82,30 @@ uint64_t take_supply(Key& key) {
 
 }  // namespace
 
-bool only_reads(const pb::AtomicCommand& command) {
-  return !command.steps().empty() &&
-         std::ranges::all_of(command.steps(), [](const pb::AtomicStep& step) {
-           return step.kind() == pb::AtomicStep::GET || step.is_read_only();
-         });
+void add_call(pb::AtomicCommand& command, std::initializer_list<std::string_view> words) {
+  const ValueCommand* const row = find_value_command(*words.begin());
+  assert(row != nullptr);
+  CollectionWriter packed;
+  packed.add(words);
+  pb::AtomicStep& step = *command.add_steps();
+  step.set_value(packed.take());
+  step.set_is_read_only(!row->writes());
 }
 
-bool returns_value(const pb::AtomicStep& step) {
-  return step.wants_value() || (step.kind() == pb::AtomicStep::GET && !step.omits_value());
+bool only_reads(const pb::AtomicCommand& command) {
+  return !command.steps().empty() &&
+         std::ranges::all_of(command.steps(), &pb::AtomicStep::is_read_only);
 }
 
 bool takes_long(const pb::AtomicCommand& command, size_t value_bytes) {
   for (const pb::AtomicStep& step : command.steps()) {
-    // A collection that is set may become a tree.
+    // A collection that is restored may become a tree.
     constexpr size_t kQuickFlatBytesMax = 32 << 10;
-    if (step.type() != 0 && step.value().size() > kQuickFlatBytesMax) return true;
+    if (step.kind() == pb::AtomicStep::RESTORE && step.value().size() > kQuickFlatBytesMax)
+      return true;
     value_bytes += step.value().size() + kWorkPerScriptByte * step.script().size();
   }
-  return value_bytes > kQuickWorkMax && std::ranges::any_of(command.steps(), has_reply);
+  return value_bytes > kQuickWorkMax && std::ranges::any_of(command.steps(), runs_commands);
 }
 
 bool has_script(const pb::AtomicCommand& command) {
@@ -100,18 +113,12 @@ bool has_script(const pb::AtomicCommand& command) {
 }
 
 pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace) {
-  // Where the size of the outcome cannot be told before, the steps are undone if it is too large.
   pb::AtomicOutcome outcome;
   const size_t bytes_max = keyspace.returned_bytes_max = command.returned_bytes_max();
-  const bool is_simple =
-      keyspace.keys.size() == 1 && std::ranges::none_of(command.steps(), has_reply);
+  // The steps are undone if their outcome is too large, or they take too long.
   std::vector<Key> before;
-  if (is_simple && bytes_max != 0) {
-    outcome.set_refused_bytes(refused_bytes(command, keyspace.keys.front().state));
-    if (outcome.refused_bytes() > 0) return outcome;
-  } else if (!is_simple && (bytes_max != 0 || command.steps_size() > 1)) {
+  if (bytes_max != 0 || command.steps_size() > 1)
     before.assign(keyspace.keys.begin(), keyspace.keys.end());
-  }
   for (const pb::AtomicStep& step : command.steps()) {
     if (keyspace.work > kAllWorkMax) {
       std::ranges::move(before, keyspace.keys.begin());
@@ -130,7 +137,7 @@ pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace) {
       keyspace.publications.back().set_step(outcome.steps_size() - 1);
   }
   if (const size_t bytes = keyspace.answer_bytes() + keyspace.withheld_bytes;
-      !is_simple && bytes_max != 0 && bytes > bytes_max) {
+      bytes_max != 0 && bytes > bytes_max) {
     std::ranges::move(before, keyspace.keys.begin());
     outcome.Clear();
     // With a margin, or a collection that keeps growing would never fit.
@@ -147,15 +154,6 @@ pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace) {
     supply.set_elements(elements);
   }
   if (!keyspace.retry_words.empty()) outcome.set_retry_words(std::move(keyspace.retry_words));
-  return outcome;
-}
-
-pb::AtomicOutcome apply(const pb::AtomicCommand& command, AtomicState& state, uint64_t now_ms,
-                        uint64_t margin_ms) {
-  Key key{.state = std::move(state)};
-  Keyspace keyspace{.keys = {&key, 1}, .now_ms = now_ms, .margin_ms = margin_ms};
-  pb::AtomicOutcome outcome = apply(command, keyspace);
-  state = std::move(key.state);
   return outcome;
 }
 

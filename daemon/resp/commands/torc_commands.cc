@@ -48,7 +48,8 @@ void request_typed_set(node::PutRequest put, node::ValueType type, Action& actio
   node::AtomicRequest atomic{.key = std::move(put.key), .command = {}, .level = put.level};
   atomic.command.set_kept_hlc(storage::Hlc::from_ms(put.written_at_ms.value_or(0)));
   pb::AtomicStep& step = *atomic.command.add_steps();
-  step.set_kind(pb::AtomicStep::SET);
+  step.set_kind(pb::AtomicStep::RESTORE);
+  step.set_key(atomic.key);
   step.set_value(std::move(put.value));
   step.set_type(std::to_underlying(type));
   if (put.expires_at_ms) step.set_expires_at_ms(*put.expires_at_ms);

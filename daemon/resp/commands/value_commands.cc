@@ -96,8 +96,8 @@ void request_blind_set(std::string key, const node::Outlook& outlook, node::Leve
   action.rendering = Rendering::kOk;
   action.request = node::PutRequest{.key = std::move(key),
                                     .value = std::string(outlook.value),
-                                    .expires_in_ms = outlook.expires_in_ms,
-                                    .expires_at_ms = outlook.expires_at_ms,
+                                    .expires_in_ms = outlook.expiry.in_ms,
+                                    .expires_at_ms = outlook.expiry.at_ms,
                                     .level = level};
 }
 

@@ -2,7 +2,7 @@
 
 #include <cmath>
 
-#include "daemon/node/values/step_options.h"
+#include "daemon/node/values/expiry.h"
 #include "daemon/node/values/types/commands.h"
 #include "daemon/node/values/types/helpers.h"
 

@@ -9,18 +9,19 @@ namespace torc::node::commands {
 
 // string_commands.cc
 void append(Call& call);
-void add(Call& call);
-void change_if(Call& call);
-void expire(Call& call);
+void delifeq(Call& call);
 void get(Call& call);
-void exchange(Call& call);
+void getdel(Call& call);
 void getex(Call& call);
 void getrange(Call& call);
+void getset(Call& call);
+void incr(Call& call);
 void incrbyfloat(Call& call);
 void mget(Call& call);
 void mset(Call& call);
 void setex(Call& call);
 void set(Call& call);
+void setnx(Call& call);
 void setrange(Call& call);
 void strlen(Call& call);
 
@@ -42,6 +43,7 @@ void copy(Call& call);
 void move_key(Call& call);
 void del(Call& call);
 void exists(Call& call);
+void expire(Call& call);
 void ttl(Call& call);
 void memory(Call& call);
 void rename(Call& call);

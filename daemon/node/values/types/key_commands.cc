@@ -5,11 +5,21 @@
 
 #include "daemon/node/values/types/commands.h"
 #include "daemon/node/values/types/stored_collection.h"
+#include "daemon/node/values/types/write_options.h"
 
 namespace torc::node::commands {
 namespace {
 
 constexpr const char* kSameKeys = "ERR source and destination objects are the same";
+
+// The times are those of AtomicState.
+bool may_expire(const ExpireOptions& options, uint64_t before, uint64_t after) {
+  if (options.if_none && before != 0) return false;
+  if (options.if_some && before == 0) return false;
+  // 0 is the latest of all.
+  if (options.if_later && after - 1 <= before - 1) return false;
+  return !options.if_earlier || after - 1 < before - 1;
+}
 
 }  // namespace
 
@@ -30,6 +40,16 @@ void exists(Call& call) {
 
 void type(Call& call) {
   call.reply.simple(call.exists(1) ? storage::name_of(call.key(1).state.type) : "none");
+}
+
+void expire(Call& call) {
+  const ExpireOptions options =
+      call.is(0, "PERSIST") ? ExpireOptions{.if_some = true} : expire_options(call);
+  Key& key = call.key(1);
+  const bool is_set = key.state.value && may_expire(options, key.state.expires_at_ms,
+                                                    options.expiry.time_in(call.keyspace));
+  call.reply.integer(is_set ? 1 : 0);
+  if (is_set) set_expiry(key, options.expiry, call.keyspace);
 }
 
 void ttl(Call& call) {

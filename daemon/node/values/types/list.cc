@@ -21,11 +21,6 @@ void List::for_each(Range range, const std::function<void(std::string_view)>& vi
   for (size_t i = 0; i < held.size(); ++i) visitor(held[from_right ? held.size() - 1 - i : i]);
 }
 
-Elements List::all_elements() {
-  const auto every = elements(all());
-  return {every.begin(), every.end()};
-}
-
 std::vector<size_t> List::find(std::string_view element, const Search& search) {
   const size_t end = std::min(search.looked_at_max, size());
   std::vector<size_t> places;
@@ -101,7 +96,8 @@ void List::insert(size_t place, std::string_view element) {
       return store_changes();
     }
   }
-  Elements held = all_elements();
+  const auto every = elements(all());
+  Elements held(every.begin(), every.end());
   if (call_.is_void()) return;
   held.insert(held.begin() + place, element);
   call_.store(word_, type_, held);

@@ -38,8 +38,6 @@ class List : public StoredCollection {
   void remove(std::span<const size_t> places);
 
  private:
-  Elements all_elements();
-
   Elements read_;
 };
 

@@ -1,6 +1,7 @@
 // StoredCollection: the collection at a key, flat or a tree, as far as all types read and store it
 // alike. What cannot be read is empty, and makes the call void. A change stores the collection, and
-// ends the object's use and all views into the key's value. Pure.
+// ends the object's use and all views into the key's value. Each type's for_each() takes any number
+// of elements; what returns them holds them in memory, and so is bound by Call::may_hold(). Pure.
 #pragma once
 
 #include <functional>

@@ -1,34 +1,57 @@
 // The commands on strings.
+#include <algorithm>
+#include <optional>
 #include <string>
+#include <utility>
 
-#include "daemon/node/values/simple_steps.h"
-#include "daemon/node/values/step_options.h"
 #include "daemon/node/values/types/commands.h"
 #include "daemon/node/values/types/helpers.h"
+#include "daemon/node/values/types/write_options.h"
 
 namespace torc::node::commands {
 namespace {
 
 constexpr ValueType kString = ValueType::kString;
 
-pb::StepOutcome run_parsed(Call& call, const ParsedStep& step) {
-  if (!step) call.fail(step.error());
-  if (step && step->wants_value()) call.reveal();
-  if (call.failed()) return {};
-  pb::StepOutcome outcome = run_simple_step(*step, call.key(1), call.keyspace);
-  call.fail(outcome.error());
-  const size_t bytes = range_end(*step) + step->value().size() + outcome.value().size();
-  if (!call.failed()) call.keyspace.work += bytes / kBytesPerWork;
-  return outcome;
+// Of the value that the command would leave.
+void check_value_bytes(Call& call, size_t bytes) {
+  if (bytes > kValueBytesMax)
+    call.fail("TOOBIG value of " + std::to_string(bytes) + " bytes, at most " +
+              std::to_string(kValueBytesMax));
 }
 
-ParsedStep with_value(ParsedStep step, std::string_view value) {
-  if (step) step->set_value(value.data(), value.size());
-  return step;
+// The first key's string, made if there is none, of which so many bytes are about to be written.
+// REQUIRES: the call has checked its type, and has not failed.
+std::string& string_to_write(Call& call, size_t bytes) {
+  Key& key = call.key(1);
+  key.is_written = true;
+  call.keyspace.work += bytes / kBytesPerWork;
+  return key.state.value ? *key.state.value : key.state.value.emplace();
 }
 
-void answer_former(Call& call, const pb::StepOutcome& outcome) {
-  outcome.existed() ? call.reply.bulk(outcome.value()) : call.reply.null();
+// A write that answers the value before needs the right to read, also if there is none.
+void answer_former(Call& call) {
+  call.reveal();
+  get(call);
+}
+
+bool has_string(Call& call, std::string_view expected) {
+  return call.value(1, kString) == expected && call.exists(1);
+}
+
+// Whether its condition held.
+bool set_string(Call& call, const SetOptions& options) {
+  using enum SetOptions::Condition;
+  if (options.condition == kAbsent && call.exists(1)) return false;
+  if (options.condition == kPresent && !call.exists(1)) return false;
+  if (options.condition == kEqual && !has_string(call, options.expected)) return false;
+  Key& key = call.key(1);
+  if (key.state.type == ValueType::kCausal) call.fail(kCausalKey);
+  check_value_bytes(call, options.value.size());
+  if (call.failed()) return false;
+  call.put(key, {std::string(options.value), key.state.expires_at_ms});
+  if (!options.keeps_expiry) set_expiry(key, options.expiry, call.keyspace);
+  return true;
 }
 
 }  // namespace
@@ -58,15 +81,21 @@ void getrange(Call& call) {
 }
 
 void set(Call& call) {
-  const ParsedStep step = with_value(parse_set(call.arguments), call[2]);
-  const pb::StepOutcome outcome = run_parsed(call, step);
-  if (step && step->wants_value()) return answer_former(call, outcome);
-  outcome.is_done() ? call.reply.simple("OK") : call.reply.null();
+  const SetOptions options = set_options(call);
+  if (options.answers_former) answer_former(call);
+  const bool is_set = set_string(call, options);
+  if (!options.answers_former) is_set ? call.reply.simple("OK") : call.reply.null();
 }
 
 void setex(Call& call) {
-  run_parsed(call, with_value(parse_setex(call.arguments), call[3]));
+  set_string(call, setex_options(call));
   call.reply.simple("OK");
+}
+
+void setnx(Call& call) {
+  const bool is_set =
+      set_string(call, {.value = call[2], .condition = SetOptions::Condition::kAbsent});
+  call.reply.integer(is_set ? 1 : 0);
 }
 
 void mset(Call& call) {
@@ -81,41 +110,80 @@ void mset(Call& call) {
   only_new ? call.reply.integer(1) : call.reply.simple("OK");
 }
 
-void change_if(Call& call) {
-  call.reply.integer(run_parsed(call, parse_plain_step(call.arguments)).is_done() ? 1 : 0);
+void getset(Call& call) {
+  answer_former(call);
+  set_string(call, {.value = call[2]});
 }
 
-void exchange(Call& call) {
-  answer_former(call, run_parsed(call, parse_plain_step(call.arguments)));
+void getdel(Call& call) {
+  answer_former(call);
+  call.put(1, {});
+}
+
+void delifeq(Call& call) {
+  const bool is_equal = has_string(call, call[2]);
+  call.reply.integer(is_equal ? 1 : 0);
+  if (is_equal) call.put(1, {});
 }
 
 void getex(Call& call) {
-  if (call.size() > 2) return answer_former(call, run_parsed(call, parse_getex(call.arguments)));
-  call.reveal();
-  get(call);
+  const Expiry expiry = getex_expiry(call);
+  answer_former(call);
+  Key& key = call.key(1);
+  if (call.size() == 2 || !key.state.value) return;
+  if (!expiry.is_never() || key.state.expires_at_ms != 0) set_expiry(key, expiry, call.keyspace);
 }
 
-void expire(Call& call) {
-  call.reply.integer(run_parsed(call, parse_expire(call.arguments)).is_done() ? 1 : 0);
-}
-
-void add(Call& call) {
+void incr(Call& call) {
   call.reveal();
-  call.reply.integer(run_parsed(call, parse_add(call.arguments)).number());
+  const int64_t increment = increment_of(call);
+  const std::optional<int64_t> before = call.exists(1) ? parse_integer(call.value(1, kString)) : 0;
+  if (!before) return call.fail(kNotAnInteger);
+  int64_t sum = 0;
+  if (__builtin_add_overflow(*before, increment, &sum)) call.fail(kOverflow);
+  if (call.failed()) return;
+  call.reply.integer(sum);
+  string_to_write(call, 0) = std::to_string(sum);
 }
 
 void incrbyfloat(Call& call) {
   call.reveal();
-  call.reply.bulk(run_parsed(call, parse_plain_step(call.arguments)).value());
+  const auto before = call.exists(1) ? parse_float(call.value(1, kString)) : 0.0L;
+  const auto increment = parse_float(call[2]);
+  if (!before || !increment) return call.fail(kNotAFloat);
+  std::optional<std::string> sum = float_text(*before + *increment);
+  if (!sum) return call.fail(kNoFiniteSum);
+  call.show(*sum);
+  if (call.failed()) return;
+  const size_t bytes = call[2].size() + sum->size();
+  string_to_write(call, bytes) = *std::move(sum);
 }
 
 void append(Call& call) {
-  call.reply.integer(run_parsed(call, parse_plain_step(call.arguments)).number());
+  const size_t bytes = call.value(1, kString).size() + call[2].size();
+  check_value_bytes(call, bytes);
+  if (call.failed()) return;
+  call.show_count(bytes);
+  string_to_write(call, call[2].size()) += call[2];
 }
 
 void setrange(Call& call) {
-  call.reply.integer(
-      run_parsed(call, with_value(parse_setrange(call.arguments), call[3])).number());
+  const size_t offset = setrange_offset(call);
+  const std::string_view part = call[3];
+  const size_t before = call.value(1, kString).size();
+  if (part.empty()) return call.show_count(before);
+  const size_t end = offset + part.size();
+  const size_t after = std::max(before, end);
+  const size_t zeros = offset - std::min(offset, before);
+  check_value_bytes(call, after);
+  if (zeros > call.keyspace.zeros_left)
+    call.fail("TOOBIG the transaction would pad its value with more than 16 MiB of zeros");
+  if (call.failed()) return;
+  call.keyspace.zeros_left -= zeros;
+  call.show_count(after);
+  std::string& value = string_to_write(call, end + part.size());
+  value.resize(after);
+  value.replace(offset, part.size(), part);
 }
 
 }  // namespace torc::node::commands

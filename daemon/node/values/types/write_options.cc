@@ -1,0 +1,129 @@
+#include "daemon/node/values/types/write_options.h"
+
+#include <algorithm>
+#include <array>
+
+namespace torc::node::commands {
+namespace {
+
+// The time in word `i`. `unit` is the option or command that says how it counts, such as PXAT.
+Expiry expiry_in_word(Call& call, size_t i, std::string_view unit, bool must_be_positive) {
+  const int64_t unit_ms = equals_word(unit.substr(0, 1), "P") ? 1 : 1000;
+  const bool is_absolute = equals_word(unit.substr(unit.size() - 2), "AT");
+  const int64_t time = call.integer(i);
+  if (time < (must_be_positive ? 1 : INT64_MIN / unit_ms) ||
+      time > (is_absolute ? INT64_MAX : kExpiryMsMax) / unit_ms)
+    call.fail("ERR invalid expire time in '" + lower_case(call[0]) + "' command");
+  if (call.failed()) return {};
+  return is_absolute ? Expiry{.at_ms = time * unit_ms} : Expiry{.in_ms = time * unit_ms};
+}
+
+// One of EX PX EXAT PXAT KEEPTTL PERSIST. As in Redis, the same one may stand there again, and the
+// last number counts; it is looked at once all options are known.
+struct ExpiryOption {
+  std::string_view word{};  // in capitals; empty: none was given
+  size_t number = 0;        // its word; 0: it has none
+
+  // Takes word `i` and moves `i` to its last part; false when it is none of these, or does not go
+  // with the one before.
+  bool take(const Call& call, size_t& i) {
+    static constexpr std::array<std::string_view, 6> kWords = {"EX",   "PX",      "EXAT",
+                                                               "PXAT", "KEEPTTL", "PERSIST"};
+    const auto* const known =
+        std::ranges::find_if(kWords, [&](std::string_view one) { return call.is(i, one); });
+    if (known == kWords.end() || (!word.empty() && word != *known)) return false;
+    word = *known;
+    if (word == "KEEPTTL" || word == "PERSIST") return true;
+    if (i + 1 == call.size()) return false;
+    number = ++i;
+    return true;
+  }
+
+  Expiry expiry(Call& call) const {
+    return number != 0 ? expiry_in_word(call, number, word, true) : Expiry();
+  }
+};
+
+// NX, XX or IFEQ and a value; as ExpiryOption::take().
+bool take_condition(const Call& call, size_t& i, SetOptions& options) {
+  using enum SetOptions::Condition;
+  const auto condition = call.is(i, "NX")            ? kAbsent
+                         : call.is(i, "XX")          ? kPresent
+                         : call.is_option(i, "IFEQ") ? kEqual
+                                                     : kAlways;
+  if (condition == kAlways || (options.condition != kAlways && options.condition != condition))
+    return false;
+  options.condition = condition;
+  if (condition == kEqual) options.expected = call[++i];
+  return true;
+}
+
+}  // namespace
+
+SetOptions set_options(Call& call) {
+  SetOptions options{.value = call[2]};
+  ExpiryOption expiry;
+  for (size_t i = 3; i < call.size() && !call.failed(); ++i) {
+    if (call.is(i, "GET")) {
+      options.answers_former = true;
+    } else if (!take_condition(call, i, options) &&
+               (!expiry.take(call, i) || expiry.word == "PERSIST")) {
+      call.fail(kSyntaxError);
+    }
+  }
+  options.keeps_expiry = expiry.word == "KEEPTTL";
+  options.expiry = expiry.expiry(call);
+  return options;
+}
+
+SetOptions setex_options(Call& call) {
+  return {.value = call[3], .expiry = expiry_in_word(call, 2, call[0], true)};
+}
+
+ExpireOptions expire_options(Call& call) {
+  ExpireOptions options;
+  for (size_t i = 3; i < call.size() && !call.failed(); ++i) {
+    if (call.is(i, "NX")) {
+      options.if_none = true;
+    } else if (call.is(i, "XX")) {
+      options.if_some = true;
+    } else if (call.is(i, "GT")) {
+      options.if_later = true;
+    } else if (call.is(i, "LT")) {
+      options.if_earlier = true;
+    } else {
+      call.fail("ERR Unsupported option " + escaped(call[i], 64));
+    }
+  }
+  if (options.if_none && (options.if_some || options.if_later || options.if_earlier))
+    call.fail("ERR NX and XX, GT or LT options at the same time are not compatible");
+  if (options.if_later && options.if_earlier)
+    call.fail("ERR GT and LT options at the same time are not compatible");
+  // A time that has passed is as good as any: the key expires at once.
+  options.expiry = expiry_in_word(call, 2, call[0], false);
+  return options;
+}
+
+Expiry getex_expiry(Call& call) {
+  ExpiryOption option;
+  for (size_t i = 2; i < call.size() && !call.failed(); ++i) {
+    if (!option.take(call, i) || option.word == "KEEPTTL") call.fail(kSyntaxError);
+  }
+  return option.expiry(call);
+}
+
+int64_t increment_of(Call& call) {
+  const int64_t number = call.size() > 2 ? call.integer(2) : 1;
+  if (!equals_word(call[0].substr(0, 4), "DECR")) return number;
+  if (number != INT64_MIN) return -number;
+  call.fail("ERR decrement would overflow");
+  return 0;
+}
+
+size_t setrange_offset(Call& call) {
+  const int64_t offset = call.integer(2);
+  if (offset < 0) call.fail("ERR offset is out of range");
+  return call.failed() ? 0 : static_cast<size_t>(offset);
+}
+
+}  // namespace torc::node::commands

@@ -1,0 +1,40 @@
+// The words of SET, EXPIRE and their kin, which both their functions and their outlooks read. Each
+// reader fails the call if the words are wrong, and looks at no key. Pure.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "daemon/node/values/call.h"
+#include "daemon/node/values/expiry.h"
+
+namespace torc::node::commands {
+
+struct SetOptions {
+  enum class Condition : uint8_t { kAlways, kAbsent, kPresent, kEqual };
+
+  std::string_view value{};
+  Condition condition = Condition::kAlways;
+  std::string_view expected{};  // of kEqual
+  bool answers_former = false;
+  bool keeps_expiry = false;
+  Expiry expiry{};
+};
+
+// A key that never expires counts as one that lives for ever.
+struct ExpireOptions {
+  Expiry expiry{};
+  bool if_none = false;
+  bool if_some = false;
+  bool if_later = false;
+  bool if_earlier = false;
+};
+
+SetOptions set_options(Call& call);        // SET
+SetOptions setex_options(Call& call);      // SETEX PSETEX
+ExpireOptions expire_options(Call& call);  // EXPIRE PEXPIRE EXPIREAT PEXPIREAT
+Expiry getex_expiry(Call& call);           // GETEX with options
+int64_t increment_of(Call& call);          // INCR DECR INCRBY DECRBY
+size_t setrange_offset(Call& call);        // SETRANGE
+
+}  // namespace torc::node::commands
