@@ -7,7 +7,6 @@
 #include <string>
 #include <string_view>
 
-#include "daemon/node/values/steps.h"
 #include "tests/sim/calls.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
@@ -34,7 +33,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
 
   pb::AtomicCommand command;
   *command.add_steps() = sim::call_step(words);
-  node::apply(command, state, 1000);
+  sim::apply_to(state, command, 1000);
   const bool is_flat = state.value && !storage::is_root(*state.value);
   if (was_sound && is_flat && !storage::is_well_formed(state.type, *state.value)) std::abort();
   return 0;

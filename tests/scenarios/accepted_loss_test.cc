@@ -24,12 +24,8 @@ TEST_CASE("accepted loss: keys whose deletion the others have purged do not come
   }
 }
 
-TEST_CASE("accepted loss: an atomic key that was purged does not replace its plain successor") {
+TEST_CASE("accepted loss: a value that was purged does not replace its successor") {
   LossStory story(1);
-  node::AtomicRequest append{.key = "k0", .command = {}};
-  append.command.add_steps()->set_kind(pb::AtomicStep::APPEND);
-  story.call(0, append);
-  story.run_for(seconds(1));
   story.purge_behind_copies();
   for (size_t i = 0; i < 3; ++i) {  // they forget their promises
     story.crash(i);
@@ -37,7 +33,7 @@ TEST_CASE("accepted loss: an atomic key that was purged does not replace its pla
     story.settle();
   }
   story.run_for(seconds(20));
-  story.write(0, "k0", "plain");
+  story.write(0, "k0", "successor");
   story.crash(2);
   story.go_back(1);
   story.run_for(seconds(3));

@@ -65,11 +65,7 @@ TEST_CASE("always writable: DEL and a lifetime end only the values that they hav
     story.run_for(seconds(1));
     story.isolate(0);
     CHECK(story.write(0, node::Level::kOne, "new") == "OK");
-    node::AtomicRequest expire{.key = "cart", .command = {}};
-    pb::AtomicStep& step = *expire.command.add_steps();
-    step.set_kind(pb::AtomicStep::EXPIRE);
-    step.set_expires_in_ms(1000);
-    story.call(1, expires ? node::Request(expire) : delete_request("cart"));
+    story.call(1, expires ? node::Request(pexpire_request("cart", 1000)) : delete_request("cart"));
     story.run_for(seconds(40));
     CHECK(story.getv(1, "cart").values.empty());
     CHECK(story.after_healing() == Values{"new"});

@@ -94,11 +94,11 @@ TEST_CASE("atomic: a key that is used again after it was deleted has a version f
 TEST_CASE("atomic: a watched key has changed when it was written, be it the same value") {
   AtomicStory story;
   story.increment(0, "k");
-  CHECK_FALSE(story.ends_watch(one_step("k", pb::AtomicStep::GET)));
-  CHECK(story.ends_watch(one_step("k", pb::AtomicStep::SET, "1")));
-  CHECK(story.ends_watch(one_step("k", pb::AtomicStep::APPEND)));
-  CHECK(story.ends_watch(one_step("k", pb::AtomicStep::DELETE)));
-  CHECK_FALSE(story.ends_watch(one_step("k", pb::AtomicStep::DELETE)));
+  CHECK_FALSE(story.ends_watch(call_request({"GET", "k"})));
+  CHECK(story.ends_watch(call_request({"SET", "k", "1"})));
+  CHECK(story.ends_watch(call_request({"APPEND", "k", ""})));
+  CHECK(story.ends_watch(call_request({"DEL", "k"})));
+  CHECK_FALSE(story.ends_watch(call_request({"DEL", "k"})));
 }
 
 TEST_CASE("atomic: a watched key has not changed when it is only stored again") {
@@ -119,7 +119,7 @@ TEST_CASE("atomic: a new expiry after the end of the value is no success") {
   AtomicStory story;
   REQUIRE(heard(story.call(0, put_request("k", "v", 500))) == "OK");
   story.run_for(seconds(1));
-  CHECK(heard_of(story.call(0, pexpire_request("k", 100'000))) == "not done");
+  CHECK(heard_of(story.call(0, pexpire_request("k", 100'000))) == "0");
   CHECK(story.read(1, "k") == "(nothing)");
 }
 
@@ -137,7 +137,7 @@ TEST_CASE("atomic: a kept write loses only to what a client wrote after it") {
     node::Request put = put_request("k", value);
     std::get<node::PutRequest>(put).kept_under = version;
     if (!is_step) return put;
-    node::AtomicRequest request = one_step("k", pb::AtomicStep::SET, value);
+    node::AtomicRequest request = call_request({"SET", "k", value});
     request.command.set_kept_hlc(version.hlc);
     return request;
   };
@@ -162,15 +162,14 @@ TEST_CASE("atomic: an answer that comes late does not hide what a later sending 
     story.network().clog(1, 0, milliseconds(400));
     story.network().clog(2, 0, milliseconds(400));
     // The first sending finds the key; the second one, 250 ms later, does not.
-    node::AtomicRequest take = one_step(key, pb::AtomicStep::SET, "yours");
-    take.command.mutable_steps(0)->set_condition(pb::AtomicStep::ABSENT);
     std::optional<node::Reply> answer;
-    story.submit(0, take, [&](const node::Reply* reply) { answer = *reply; });
+    story.submit(0, setnx_request(key, "yours"),
+                 [&](const node::Reply* reply) { answer = *reply; });
     story.run_for(milliseconds(100));
     CHECK(heard(story.del(1, key)) == "OK");
     REQUIRE(story.run_until([&] { return answer.has_value(); }, seconds(10)));
     story.network().mend_all();
-    const bool is_taken = std::get<node::AtomicReply>(*answer).outcome.steps(0).is_done();
+    const bool is_taken = heard_of(answer) == "1";
     CHECK(story.read(0, key) == (is_taken ? "yours" : "(nothing)"));
   }
 }
@@ -185,11 +184,8 @@ TEST_CASE("atomic: keys that a daemon with a fast clock owns can be counted") {
 TEST_CASE("atomic: a daemon that restarts alone, an hour ahead, gives away no lock") {
   AtomicStory story;
   const auto take = [&](size_t i, int k) {
-    node::AtomicRequest lock =
-        one_step("lock" + std::to_string(k), pb::AtomicStep::SET, "n" + std::to_string(i));
-    lock.command.mutable_steps(0)->set_condition(pb::AtomicStep::ABSENT);
-    lock.command.mutable_steps(0)->set_expires_in_ms(600'000);
-    return lock;
+    return call_request(
+        {"SET", "lock" + std::to_string(k), "n" + std::to_string(i), "NX", "PX", "600000"});
   };
   constexpr int kLocks = 50;
   for (int k = 0; k < kLocks; ++k) story.call(1, take(1, k));
@@ -240,18 +236,19 @@ TEST_CASE("atomic: counting goes on when an owner dies, and when it is back") {
 TEST_CASE("atomic: a command that would return more than its limit does not happen") {
   AtomicStory story;
   story.set(0, "k", "12345");
-  node::AtomicRequest take = one_step("k", pb::AtomicStep::DELETE);
-  take.command.mutable_steps(0)->set_wants_value(true);
-  take.command.set_returned_bytes_max(4);
+  constexpr size_t kReplyBytes = 11;  // with the framing of RESP
+  node::AtomicRequest take = call_request({"GETDEL", "k"});
+  take.command.set_returned_bytes_max(kReplyBytes - 1);
   for (size_t i = 0; i < 3; ++i) {
-    CHECK(std::get<node::LargeReply>(*story.call(i, take)).bytes == 5);
+    CHECK(std::get<node::LargeReply>(*story.call(i, take)).bytes == kReplyBytes);
   }
-  take.command.set_returned_bytes_max(5);
-  CHECK(std::get<node::AtomicReply>(*story.call(0, take)).outcome.steps(0).value() == "12345");
+  take.command.set_returned_bytes_max(kReplyBytes);
+  CHECK(heard_of(story.call(0, take)) == "12345");
   // What it writes itself counts, too.
-  node::AtomicRequest both = one_step("k", pb::AtomicStep::SET, "123456");
+  node::AtomicRequest both = call_request({"SET", "k", "12345"});
   both.command.MergeFrom(take.command);
-  CHECK(std::get<node::LargeReply>(*story.call(0, both)).bytes == 6);
+  CHECK(std::get<node::LargeReply>(*story.call(0, both)).bytes > kReplyBytes);
+  CHECK(story.read(1, "k") == "(nothing)");
 }
 
 TEST_CASE("atomic: commands on large values take turns, and those on small ones pass them") {
@@ -261,10 +258,9 @@ TEST_CASE("atomic: commands on large values take turns, and those on small ones 
   story.run_for(seconds(1));
   std::vector<std::string> done;
   for (const std::string& key : keys) {
-    story.submit(0, one_step(key, pb::AtomicStep::APPEND, "v"),
-                 [&done, key](const node::Reply* reply) {
-                   if (std::holds_alternative<node::AtomicReply>(*reply)) done.push_back(key);
-                 });
+    story.submit(0, call_request({"APPEND", key, "v"}), [&done, key](const node::Reply* reply) {
+      if (std::holds_alternative<node::AtomicReply>(*reply)) done.push_back(key);
+    });
   }
   CHECK(story.increment(0, "small") == "1");
   CHECK(done.size() < 3);

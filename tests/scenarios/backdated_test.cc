@@ -5,7 +5,7 @@
 #include <string>
 
 #include "storage/hlc.h"
-#include "tests/scenarios/story.h"
+#include "tests/scenarios/step_requests.h"
 
 namespace torc::sim::backdated_test {
 namespace {
@@ -147,14 +147,12 @@ TEST_CASE(
 
 TEST_CASE("backdated: on a counter, too, the newer one stays") {
   PurgedStory story;
-  node::AtomicRequest count{.key = "k", .command = {}};
-  count.command.add_steps()->set_kind(pb::AtomicStep::ADD);
   story.run_for(seconds(10));
-  story.call(0, count);
-  REQUIRE(story.read(2, "k") == "0");
+  story.call(0, incr_request("k"));
+  REQUIRE(story.read(2, "k") == "1");
   story.run_for(seconds(10));
   CHECK(story.set_at("k", "older", wall_ms(story) - 60'000) == "OK");
-  CHECK(story.read(2, "k") == "0");
+  CHECK(story.read(2, "k") == "1");
   CHECK(story.set_at("k", "newer", wall_ms(story) - 500) == "OK");
   CHECK(story.read(2, "k") == "newer");
   CHECK(heard(story.del(0, "k")) == "OK");

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "tests/scenarios/story.h"
+#include "tests/scenarios/step_requests.h"
 
 namespace torc::sim::batch_test {
 namespace {
@@ -123,8 +123,7 @@ TEST_CASE("batches: a key whose owners differ is stored again, and the others ar
 
 TEST_CASE("stalls: a member that is stopped for 300 ms of each 400 is named, and not waited for") {
   BatchStory story;
-  node::AtomicRequest add{.key = story.key_of("n3"), .command = {}};
-  add.command.add_steps()->set_kind(pb::AtomicStep::ADD);
+  const node::AtomicRequest add = incr_request(story.key_of("n3"));
   const auto stall_for = [&](int periods) {
     for (int i = 0; i < periods; ++i) {
       story.queue().after(milliseconds(400 * i), [&] { story.node(2).pause(); });

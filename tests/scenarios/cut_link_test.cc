@@ -4,6 +4,7 @@
 #include <string>
 
 #include "tests/scenarios/move_story.h"
+#include "tests/scenarios/step_requests.h"
 
 namespace torc::sim::cut_link_test {
 namespace {
@@ -28,9 +29,7 @@ struct CutStory : MoveStory {
   void count(size_t i, int expected) {
     for (int k = 0; k < 60; ++k) {
       CAPTURE(k);
-      node::AtomicRequest request{.key = "counter" + std::to_string(k), .command = {}};
-      request.command.add_steps()->set_kind(pb::AtomicStep::ADD);
-      request.command.mutable_steps(0)->set_number(1);
+      const node::AtomicRequest request = incr_request("counter" + std::to_string(k));
       const Instant began = now();
       CHECK(std::holds_alternative<node::AtomicReply>(*call(i, request)));
       CHECK((now() - began) / std::chrono::milliseconds(1) < 1000);
@@ -39,8 +38,7 @@ struct CutStory : MoveStory {
   }
 };
 
-TEST_CASE(
-    "cut link: atomic commands go on through a daemon that reaches a majority of the owners") {
+TEST_CASE("cut link: counters go on through a daemon that reaches a majority of the owners") {
   CutStory story(5);
   story.begin(5);
   story.count(0, 1);
@@ -147,11 +145,8 @@ TEST_CASE("cut link: an owner whose large answers are lost fails no command") {
     CAPTURE(k);
     CutStory story(3);
     story.begin(3);
-    node::AtomicRequest request{.key = "large" + std::to_string(k), .command = {}};
-    request.command.add_steps()->set_kind(pb::AtomicStep::GET);
-    pb::AtomicStep& append = *request.command.add_steps();
-    append.set_kind(pb::AtomicStep::APPEND);
-    append.set_value("v");
+    const std::string key = "large" + std::to_string(k);
+    const node::AtomicRequest request{key, command_from({{"GET", key}, {"APPEND", key, "v"}})};
     REQUIRE(story.set(0, request.key, std::string(30'000, 'v')) == "OK");
     for (int i = 0; i < 2; ++i)
       REQUIRE(std::holds_alternative<node::AtomicReply>(*story.call(0, request)));

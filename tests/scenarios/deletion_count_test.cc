@@ -86,7 +86,7 @@ TEST_CASE("deletion count: it goes by the newest expiry, which an owner has miss
     REQUIRE(heard(story.call(0, put_request(key, "v", 100'000))) == "OK");
     story.run_for(milliseconds(20));
     story.network().clog(2, 1, milliseconds(500));
-    REQUIRE(heard_of(story.call(2, pexpire_request(key, 1))) == "done");
+    REQUIRE(heard_of(story.call(2, pexpire_request(key, 1))) == "1");
     story.run_for(milliseconds(100));
     REQUIRE(story.read(2, key) == "(nothing)");
 

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "daemon/node/operators/drain.h"
-#include "tests/scenarios/story.h"
+#include "tests/scenarios/step_requests.h"
 
 namespace torc::sim::drain_test {
 namespace {
@@ -20,11 +20,7 @@ struct DrainStory : Story {
   }
 
   void increment(size_t i) {
-    node::AtomicRequest request{.key = key, .command = {}};
-    pb::AtomicStep& step = *request.command.add_steps();
-    step.set_kind(pb::AtomicStep::ADD);
-    step.set_number(1);
-    submit(i, std::move(request), [this, i, asked = now()](const node::Reply* reply) {
+    submit(i, incr_request(key), [this, i, asked = now()](const node::Reply* reply) {
       if (reply == nullptr) return;
       ++(std::holds_alternative<node::AtomicReply>(*reply) ? counted : errors);
       slowest = std::max(slowest, now() - asked);

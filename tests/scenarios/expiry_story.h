@@ -3,20 +3,16 @@
 
 #include <string>
 
-#include "tests/scenarios/story.h"
+#include "tests/scenarios/step_requests.h"
 
 namespace torc::sim {
 
 constexpr int64_t kHourMs = 3'600'000;
 
-inline node::AtomicRequest take_lock(int lock, pb::AtomicStep::Condition condition, int64_t ms) {
-  node::AtomicRequest request{.key = "lock" + std::to_string(lock), .command = {}};
-  pb::AtomicStep& step = *request.command.add_steps();
-  step.set_kind(pb::AtomicStep::SET);
-  step.set_condition(condition);
-  step.set_value("mine");
-  step.set_expires_in_ms(ms);
-  return request;
+// Answers OK if it was taken. With the condition XX it is a renewal.
+inline node::AtomicRequest take_lock(int lock, int64_t ms, const char* condition = "NX") {
+  return call_request(
+      {"SET", "lock" + std::to_string(lock), "mine", "PX", std::to_string(ms), condition});
 }
 
 struct ExpiryStory : Story {

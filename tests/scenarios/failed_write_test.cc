@@ -44,7 +44,7 @@ TEST_CASE("failed writes: an owner that has missed a SET counts on from it all t
   const int64_t before_ms =
       std::get<node::IntegerReply>(*story.call(kB, node::TimeRequest{})).value;
   story.run_for(milliseconds(100));
-  REQUIRE(story.run(kA, vain_request("k")) == "not done");
+  REQUIRE(story.run(kA, vain_request("k")) == "0");
   story.isolate(kA);
   auto put = std::get<node::PutRequest>(put_request("k", "5"));
   SUBCASE("the others remember their promises") {}
@@ -93,7 +93,7 @@ TEST_CASE("failed writes: an INCR that one owner has undoes no later write, also
     CHECK(story.run_without({kC}, kZ, get_request("k")) == "5");
   }
   SUBCASE("a new expiry") {
-    CHECK(run_behind_a(story, pexpire_request("k", 3'600'000)) == "done");
+    CHECK(run_behind_a(story, pexpire_request("k", 3'600'000)) == "1");
     CHECK(story.run_without({kC}, kZ, get_request("k")) == "1");
     CHECK(std::get<node::GetReply>(*story.get(kZ, "k")).expires_at_ms != 0);
   }

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "tests/scenarios/move_story.h"
+#include "tests/scenarios/step_requests.h"
 
 namespace torc::sim::handoff_test {
 namespace {
@@ -166,13 +167,7 @@ TEST_CASE("handoff: a second keeper does not undo what the owners have counted s
   CHECK(story.becomes("5"));
   CHECK(story.run_until([&] { return story.node(story.others[0]).metrics().hints == 0; },
                         seconds(30)));
-  for (int i = 0; i < 3; ++i) {
-    node::AtomicRequest count{.key = "k", .command = {}};
-    pb::AtomicStep& step = *count.command.add_steps();
-    step.set_kind(pb::AtomicStep::ADD);
-    step.set_number(1);
-    CHECK(story.call(story.owners[0], std::move(count)));
-  }
+  for (int i = 0; i < 3; ++i) CHECK(story.call(story.owners[0], incr_request("k")));
   CHECK(story.read(story.owners[0], "k") == "8");
   story.start(story.others[1]);
   story.run_for(seconds(20));

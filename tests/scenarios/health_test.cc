@@ -1,7 +1,7 @@
 // What daemons say of their cluster's health is true.
 #include <doctest/doctest.h>
 
-#include "tests/scenarios/story.h"
+#include "tests/scenarios/step_requests.h"
 
 namespace torc::sim::health_test {
 namespace {
@@ -52,7 +52,7 @@ TEST_CASE("health: members that only datagrams reach count as down, until stream
   CHECK_FALSE(status().contains("no TCP"));
 }
 
-TEST_CASE("health: atomic commands do not wait for a member that no stream reaches") {
+TEST_CASE("health: writes do not wait for a member that no stream reaches") {
   Story story(3);
   story.form();
   story.network().cut(1, 0);
@@ -61,9 +61,7 @@ TEST_CASE("health: atomic commands do not wait for a member that no stream reach
     for (size_t i = 0; i < story.size(); ++i) {
       CAPTURE(k);
       CAPTURE(i);
-      node::AtomicRequest request{.key = std::to_string(k), .command = {}};
-      request.command.add_steps()->set_kind(pb::AtomicStep::ADD);
-      request.command.mutable_steps(0)->set_number(1);
+      const node::AtomicRequest request = incr_request(std::to_string(k));
       const Instant began = story.now();
       CHECK(std::holds_alternative<node::AtomicReply>(*story.call(i, request)));
       CHECK(story.now() - began < seconds(1));

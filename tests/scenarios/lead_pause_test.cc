@@ -87,14 +87,9 @@ TEST_CASE("expiry: nor does a start beside a member that was paused and is cut o
 TEST_CASE(
     "expiry: a daemon that was cut off while the lead arose grants no lifetime that is over") {
   ExpiryStory story;
-  node::AtomicRequest lock{.key = "lock", .command = {}};
-  pb::AtomicStep& step = *lock.command.add_steps();
-  step.set_kind(pb::AtomicStep::SET);
-  step.set_value("v");
-  step.set_expires_in_ms(100'000);
   std::vector<node::Request> requests;
   for (int k = 0; k < 60; ++k) {
-    lock.key = std::to_string(k);
+    const node::AtomicRequest lock = call_request({"SETEX", std::to_string(k), "100", "v"});
     if (k % 3 == 0) REQUIRE(story.call(2, lock));  // the key exists
     requests.push_back(k % 3 == 2 ? node::Request(put_request(lock.key, "v", 100'000)) : lock);
   }

@@ -9,49 +9,29 @@
 #include <string>
 #include <vector>
 
+#include "tests/sim/calls.h"
 #include "tests/sim/random.h"
 #include "tests/sim/wall_clock.h"
 
 namespace torc::sim::linear_history_test {
 namespace {
 
-using Step = pb::AtomicStep;
-
 constexpr int64_t kSlackMs = 1000;
-
-Step step(Step::Kind kind, std::string value = "", Step::Condition condition = Step::ALWAYS,
-          std::string expected = "") {
-  Step step;
-  step.set_kind(kind);
-  step.set_value(std::move(value));
-  step.set_condition(condition);
-  step.set_expected(std::move(expected));
-  return step;
-}
-
-Step add(int64_t number) {
-  Step step;
-  step.set_kind(Step::ADD);
-  step.set_number(number);
-  return step;
-}
 
 // Commands of one step, and answers as a key in `before` gives them.
 struct Story {
   LinearHistory history;
   Instant now{};
 
-  LinearHistory::Id begin(const Step& step) {
-    pb::AtomicCommand command;
-    *command.add_steps() = step;
-    steps.push_back(command);
-    return history.begin(now += Duration(1000), command);
+  LinearHistory::Id begin(const Words& words) {
+    steps.push_back(command_from({words}));
+    return history.begin(now += Duration(1000), steps.back());
   }
   void end(LinearHistory::Id id, node::AtomicState before) {
-    const pb::AtomicOutcome outcome = node::apply(steps[id], before, 0);
+    const pb::AtomicOutcome outcome = apply_to(before, steps[id]);
     history.end(id, now += Duration(1000), &outcome);
   }
-  void run(const Step& step, const node::AtomicState& before = {}) { end(begin(step), before); }
+  void run(const Words& words, const node::AtomicState& before = {}) { end(begin(words), before); }
   bool is_linear() {
     const LinearHistory::Finding finding = history.check(kSlackMs);
     CHECK_FALSE(finding.is_too_hard);
@@ -63,23 +43,23 @@ struct Story {
 
 TEST_CASE("linear history: every increment counts once") {
   Story story;
-  story.run(add(1));
+  story.run({"INCR", "k"});
   SUBCASE("as it should") {
-    story.run(add(1), {"1"});
-    story.run(step(Step::GET), {"2"});
+    story.run({"INCR", "k"}, {"1"});
+    story.run({"GET", "k"}, {"2"});
     CHECK(story.is_linear());
   }
   SUBCASE("one is lost") {
-    story.run(add(1));
+    story.run({"INCR", "k"});
     CHECK_FALSE(story.is_linear());
   }
   SUBCASE("one counts twice") {
-    story.run(step(Step::GET), {"2"});
+    story.run({"GET", "k"}, {"2"});
     CHECK_FALSE(story.is_linear());
   }
   SUBCASE("two that ran at once have one result") {
-    const auto first = story.begin(add(1));
-    const auto second = story.begin(add(1));
+    const auto first = story.begin({"INCR", "k"});
+    const auto second = story.begin({"INCR", "k"});
     story.end(first, {"1"});
     story.end(second, {"1"});
     CHECK_FALSE(story.is_linear());
@@ -88,83 +68,83 @@ TEST_CASE("linear history: every increment counts once") {
 
 TEST_CASE("linear history: a command without an answer takes effect later, or never, but once") {
   Story story;
-  story.run(add(1));
-  story.begin(add(10));
-  story.run(step(Step::GET), {"1"});
+  story.run({"INCR", "k"});
+  story.begin({"INCRBY", "k", "10"});
+  story.run({"GET", "k"}, {"1"});
   SUBCASE("never") {
-    story.run(add(1), {"1"});
+    story.run({"INCR", "k"}, {"1"});
     CHECK(story.is_linear());
   }
   SUBCASE("later") {
-    story.run(add(1), {"11"});
+    story.run({"INCR", "k"}, {"11"});
     CHECK(story.is_linear());
   }
   SUBCASE("twice") {
-    story.run(add(1), {"11"});
-    story.run(step(Step::GET), {"22"});
+    story.run({"INCR", "k"}, {"11"});
+    story.run({"GET", "k"}, {"22"});
     CHECK_FALSE(story.is_linear());
   }
   SUBCASE("and is undone") {
-    story.run(add(1), {"11"});
-    story.run(step(Step::GET), {"2"});
+    story.run({"INCR", "k"}, {"11"});
+    story.run({"GET", "k"}, {"2"});
     CHECK_FALSE(story.is_linear());
   }
 }
 
 TEST_CASE("linear history: a refused command never takes effect") {
   Story story;
-  story.history.refuse(story.begin(add(1)));
-  story.run(step(Step::GET), {"1"});
+  story.history.refuse(story.begin({"INCR", "k"}));
+  story.run({"GET", "k"}, {"1"});
   CHECK_FALSE(story.is_linear());
 }
 
 TEST_CASE("linear history: reads are up to date, and never go back") {
   Story story;
-  story.run(step(Step::SET, "a"));
-  const auto set = story.begin(step(Step::SET, "b"));
+  story.run({"SET", "k", "a"});
+  const auto set = story.begin({"SET", "k", "b"});
   SUBCASE("before the answer either value is right") {
-    story.run(step(Step::GET), {"a"});
-    story.run(step(Step::GET), {"b"});
+    story.run({"GET", "k"}, {"a"});
+    story.run({"GET", "k"}, {"b"});
     story.end(set, {"a"});
     CHECK(story.is_linear());
   }
   SUBCASE("a read goes back") {
-    story.run(step(Step::GET), {"b"});
-    story.run(step(Step::GET), {"a"});
+    story.run({"GET", "k"}, {"b"});
+    story.run({"GET", "k"}, {"a"});
     story.end(set, {"a"});
     CHECK_FALSE(story.is_linear());
   }
   SUBCASE("a read is stale") {
     story.end(set, {"a"});
-    story.run(step(Step::GET), {"a"});
+    story.run({"GET", "k"}, {"a"});
     CHECK_FALSE(story.is_linear());
   }
 }
 
 TEST_CASE("linear history: a lock has one holder") {
   Story story;
-  story.run(step(Step::SET, "ann", Step::ABSENT));
+  story.run({"SETNX", "k", "ann"});
   SUBCASE("held twice") {
-    story.run(step(Step::SET, "bob", Step::ABSENT));
+    story.run({"SETNX", "k", "bob"});
     CHECK_FALSE(story.is_linear());
   }
   SUBCASE("handed over") {
-    story.run(step(Step::SET, "bob", Step::ABSENT), {"ann"});
-    story.run(step(Step::DELETE, "", Step::EQUAL, "ann"), {"ann"});
-    story.run(step(Step::SET, "bob", Step::ABSENT));
+    story.run({"SETNX", "k", "bob"}, {"ann"});
+    story.run({"DELIFEQ", "k", "ann"}, {"ann"});
+    story.run({"SETNX", "k", "bob"});
     CHECK(story.is_linear());
   }
   SUBCASE("released by another") {
-    story.run(step(Step::DELETE, "", Step::EQUAL, "bob"), {"bob"});
+    story.run({"DELIFEQ", "k", "bob"}, {"bob"});
     CHECK_FALSE(story.is_linear());
   }
 }
 
 TEST_CASE("linear history: a SET takes effect only once, also while it runs") {
   Story story;
-  const auto set = story.begin(step(Step::SET, "5"));
-  story.run(add(1), {"5"});
-  story.run(step(Step::GET), {"5"});
+  const auto set = story.begin({"SET", "k", "5"});
+  story.run({"INCR", "k"}, {"5"});
+  story.run({"GET", "k"}, {"5"});
   story.history.end(set, story.now, nullptr);
   CHECK_FALSE(story.is_linear());
 }
@@ -172,34 +152,32 @@ TEST_CASE("linear history: a SET takes effect only once, also while it runs") {
 TEST_CASE("linear history: a key is there until it expires") {
   Story story;
   const auto end = static_cast<uint64_t>(WallClock().ms(story.now) + 10'000);
-  Step set = step(Step::SET, "a");
-  set.set_expires_at_ms(static_cast<int64_t>(end));
-  story.run(set);
+  story.run({"SET", "k", "a", "PXAT", std::to_string(end)});
   SUBCASE("gone in time") {
     story.now = Instant(std::chrono::seconds(12));
-    story.run(step(Step::GET));
+    story.run({"GET", "k"});
     CHECK(story.is_linear());
   }
   SUBCASE("at its end either") {
     story.now = Instant(std::chrono::seconds(10));
-    story.run(step(Step::GET), {"a", end});
-    story.run(step(Step::GET));
+    story.run({"GET", "k"}, {"a", end});
+    story.run({"GET", "k"});
     CHECK(story.is_linear());
   }
   SUBCASE("but not back again") {
     story.now = Instant(std::chrono::seconds(10));
-    story.run(step(Step::GET));
-    story.run(step(Step::GET), {"a", end});
+    story.run({"GET", "k"});
+    story.run({"GET", "k"}, {"a", end});
     CHECK_FALSE(story.is_linear());
   }
   SUBCASE("gone too early") {
     story.now = Instant(std::chrono::seconds(8));
-    story.run(step(Step::GET));
+    story.run({"GET", "k"});
     CHECK_FALSE(story.is_linear());
   }
   SUBCASE("gone too late") {
     story.now = Instant(std::chrono::seconds(12));
-    story.run(step(Step::GET), {"a", end});
+    story.run({"GET", "k"}, {"a", end});
     CHECK_FALSE(story.is_linear());
   }
 }
@@ -221,19 +199,19 @@ LinearHistory random_history(uint64_t seed, size_t operations, size_t clients) {
     if (!client.id) {
       const std::string value = "v" + std::to_string(++values);
       const std::string held = state.value.value_or("");
-      const Step choices[] = {step(Step::GET),
-                              step(Step::SET, value),
-                              step(Step::APPEND, value.substr(value.size() - 1)),
-                              step(Step::SET, value, Step::ABSENT),
-                              step(Step::SET, value, Step::EQUAL, held),
-                              step(Step::DELETE, "", Step::EQUAL, held)};
+      const Words choices[] = {{"GET", "k"},
+                               {"SET", "k", value},
+                               {"APPEND", "k", value.substr(value.size() - 1)},
+                               {"SETNX", "k", value},
+                               {"SET", "k", value, "IFEQ", held},
+                               {"DELIFEQ", "k", held}};
       client = {};
-      *client.command.add_steps() = choices[random.below(std::size(choices))];
+      client.command = command_from({choices[random.below(std::size(choices))]});
       client.id = history.begin(now, client.command);
     } else if (!client.outcome) {
       // Some never take effect, and others without an answer.
       const bool is_lost = random.chance(20'000);
-      if (!is_lost) client.outcome = node::apply(client.command, state, 0);
+      if (!is_lost) client.outcome = apply_to(state, client.command);
       if (is_lost || random.chance(20'000)) client.id.reset();
     } else {
       history.end(*client.id, now, &*client.outcome);
@@ -254,10 +232,9 @@ TEST_CASE("linear history: what a key that behaves answers to ten clients is lin
 TEST_CASE("linear history: one wrong answer after three hundred commands is found") {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     LinearHistory history = random_history(seed, 300, 4);
-    pb::AtomicCommand get;
-    *get.add_steps() = step(Step::GET);
+    const pb::AtomicCommand get = command_from({{"GET", "k"}});
     node::AtomicState state{"never written"};
-    const pb::AtomicOutcome outcome = node::apply(get, state, 0);
+    const pb::AtomicOutcome outcome = apply_to(state, get);
     history.end(history.begin(Instant(std::chrono::hours(1)), get), Instant(std::chrono::hours(1)),
                 &outcome);
     CHECK(history.check(kSlackMs).violation.find("'never written'") != std::string::npos);

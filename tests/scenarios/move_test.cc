@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "tests/scenarios/move_story.h"
+#include "tests/scenarios/step_requests.h"
 
 namespace torc::sim::move_test {
 namespace {
@@ -255,7 +256,7 @@ TEST_CASE("moves: after force, a survivor that leaves hands over what only it ho
   story.check_all(0);
 }
 
-TEST_CASE("move: atomic commands with large answers get them while the owners change") {
+TEST_CASE("move: writes with large answers get them while the owners change") {
   MoveStory story(4);
   story.begin(3);
   for (size_t i = 0; i < 3; ++i) story.node(i).disk().config().sync_slowdown = 10;
@@ -264,11 +265,8 @@ TEST_CASE("move: atomic commands with large answers get them while the owners ch
   for (int round = 0; round < 2 || !story.is_at_rest(0, 4); ++round) {
     int running = 16;
     for (int k = 0; k < running; ++k) {
-      node::AtomicRequest swap{.key = "large" + std::to_string(k), .command = {}};
-      pb::AtomicStep& step = *swap.command.add_steps();
-      step.set_kind(pb::AtomicStep::SET);
-      step.set_value(std::string(20'000, static_cast<char>('a' + round % 26)));
-      step.set_wants_value(true);
+      const std::string value(20'000, static_cast<char>('a' + round % 26));
+      const node::AtomicRequest swap = call_request({"GETSET", "large" + std::to_string(k), value});
       story.submit(0, swap, [&](const node::Reply* reply) {
         errors += !std::holds_alternative<node::AtomicReply>(*reply);
         --running;

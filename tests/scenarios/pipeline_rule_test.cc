@@ -68,7 +68,7 @@ TEST_CASE("pipeline rules: SET NX would fail for a key that was gone before the 
     heard.push_back(story.await(sent[1]));
     return heard;
   };
-  check_needed(Rule::kCheckUnchanged, {"OK, (nothing), OK, TIMEOUT", "OK, (nothing), OK, not done"},
+  check_needed(Rule::kCheckUnchanged, {"OK, (nothing), OK, TIMEOUT", "OK, (nothing), OK, 0"},
                [&](WriteStory& story) {
                  // By chance X looks at its timers before its messages, and then cuts the group.
                  Answers heard;

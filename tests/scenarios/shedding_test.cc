@@ -29,14 +29,8 @@ struct SheddingStory : ExpiryStory {
     const auto record = storage::RecordView::parse(*stored);
     return record->is_shed ? "marker" : record->tombstone ? "tombstone" : "value";
   }
-  void run_step(size_t i, const std::string& key, pb::AtomicStep::Kind kind,
-                const std::string& value = {}, int64_t lifetime_ms = 0) {
-    node::AtomicRequest request{.key = key, .command = {}};
-    pb::AtomicStep& step = *request.command.add_steps();
-    step.set_kind(kind);
-    step.set_value(value);
-    if (lifetime_ms != 0) step.set_expires_in_ms(lifetime_ms);
-    REQUIRE_FALSE(std::holds_alternative<node::ErrorReply>(*call(i, request)));
+  void run_call(size_t i, const Words& words) {
+    REQUIRE_FALSE(std::holds_alternative<node::ErrorReply>(*call(i, call_request(words))));
   }
   // The key is deleted and purged, but n3 dies before it has done that.
   void purge_without_n3(const std::string& key) {
@@ -57,7 +51,7 @@ struct SheddingStory : ExpiryStory {
     set_for(1, key, 5000);
     run_for(milliseconds(100));
     isolate(0);
-    run_step(1, key, pb::AtomicStep::EXPIRE, {}, kHourMs);
+    run_call(1, {"PEXPIRE", key, std::to_string(kHourMs)});
     switch_off(2);
     crash(1);  // before it has stored what n1 has missed
     REQUIRE(run_until([&] { return held(0, key) == "marker"; }, minutes(2)));
@@ -97,20 +91,20 @@ TEST_CASE("shedding: with an owner dead, expired values leave markers, which go 
   story.run_for(seconds(1));
   story.crash(2);
   story.set_for(0, "plain", 1000);
-  story.run_step(0, "atomic", pb::AtomicStep::SET, "mine", 1000);
+  story.run_call(0, {"SET", "lock", "mine", "NX", "PX", "1000"});
   story.set_for(0, "alive", kHourMs);
   story.run_for(seconds(40));
   for (const size_t i : {0, 1}) {
     CHECK(story.held(i, "plain") == "marker");
-    CHECK(story.held(i, "atomic") == "marker");
+    CHECK(story.held(i, "lock") == "marker");
     CHECK(story.held(i, "alive") == "value");
   }
   story.start(2);
   story.settle();
   story.check_all("plain", "(nothing)");
-  story.check_all("atomic", "(nothing)");
+  story.check_all("lock", "(nothing)");
   story.run_for(minutes(2));
-  CHECK(compare_copies(story, {"plain", "atomic"}, true) == "");
+  CHECK(compare_copies(story, {"plain", "lock"}, true) == "");
 }
 
 TEST_CASE("shedding: a read does not write the bytes back over a marker") {
@@ -144,7 +138,7 @@ TEST_CASE("shedding: a value that was renewed without one owner lives on") {
     CHECK(story.read(0, "k") == "v");
   }
   SUBCASE("for a write") {
-    story.run_step(0, "k", pb::AtomicStep::APPEND, "+");
+    story.run_call(0, {"APPEND", "k", "+"});
     CHECK(story.read(1, "k") == "v+");
   }
 }
@@ -173,7 +167,7 @@ TEST_CASE("purging: an owner that has missed a purge makes up for it") {
 
 TEST_CASE("purging: a deletion that one owner keeps hides no later write") {
   SheddingStory story;
-  story.run_step(0, "k", pb::AtomicStep::SET, "v");
+  story.run_call(0, {"SETNX", "k", "v"});
   story.purge_without_n3("k");
   REQUIRE(story.set(0, "other", "syncs the purge") == "OK");
   for (const size_t i : {0, 1}) {  // they forget their promises

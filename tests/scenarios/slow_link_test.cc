@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "tests/scenarios/move_story.h"
+#include "tests/sim/calls.h"
 #include "tests/sim/copies.h"
 
 namespace torc::sim::slow_link_test {
@@ -25,11 +26,9 @@ node::Request write(std::string key) {
   return put_request(std::move(key), std::string(kValueBytes, 'v'));
 }
 
-node::Request write_atomically(std::string key) {
-  node::AtomicRequest request{.key = std::move(key), .command = {}};
-  request.command.add_steps()->set_kind(pb::AtomicStep::SET);
-  request.command.mutable_steps(0)->set_value(std::string(kValueBytes, 'v'));
-  return request;
+// Unlike a PutRequest, it has the owners read the key.
+node::Request write_by_step(std::string key) {
+  return call_request({"SET", std::move(key), std::string(kValueBytes, 'v')});
 }
 
 // Clients of node 0, each with a key of its own and one request at a time.
@@ -125,7 +124,7 @@ TEST_CASE("slow link: a store that waits in a stream is not sent again") {
   story.slow_down();
   int answered = 0;
   for (int i = 0; i < 60; ++i) {
-    story.submit(0, write_atomically(std::to_string(i)), [&](const node::Reply* reply) {
+    story.submit(0, write_by_step(std::to_string(i)), [&](const node::Reply* reply) {
       answered += std::holds_alternative<node::AtomicReply>(*reply);
     });
   }
@@ -136,7 +135,7 @@ TEST_CASE("slow link: a store that waits in a stream is not sent again") {
   CHECK(story.lag(0, 1) < milliseconds(200));
 }
 
-TEST_CASE("slow link: an owner whose promise is late is sent the atomic value all the same") {
+TEST_CASE("slow link: an owner whose promise is late is sent the value all the same") {
   SlowLink story;
   for (size_t i = 0; i < story.size(); ++i) {
     for (size_t to = 0; to < story.size(); ++to) {
@@ -144,7 +143,7 @@ TEST_CASE("slow link: an owner whose promise is late is sent the atomic value al
     }
   }
   const std::string key = story.key_of("n1");
-  REQUIRE(std::holds_alternative<node::AtomicReply>(*story.call(0, write_atomically(key))));
+  REQUIRE(std::holds_alternative<node::AtomicReply>(*story.call(0, write_by_step(key))));
   story.run_for(milliseconds(500));
   CHECK(story.node(2).metrics().replica_merges >= story.node(0).metrics().replica_merges);
 }
@@ -266,9 +265,8 @@ TEST_CASE("slow link: commands need no link between the owners") {
   story.run_for(seconds(40));
   for (int k = 0; k < 80; ++k) {
     CAPTURE(k);
-    node::AtomicRequest request{.key = std::to_string(k / 2), .command = {}};
-    request.command.add_steps()->set_kind(pb::AtomicStep::APPEND);
-    request.command.mutable_steps(0)->set_value(std::string(20'000, 'x'));
+    const node::AtomicRequest request =
+        call_request({"APPEND", std::to_string(k / 2), std::string(20'000, 'x')});
     const Instant began = story.now();
     REQUIRE(std::holds_alternative<node::AtomicReply>(*story.call(0, request)));
     REQUIRE(story.now() - began < seconds(1));
@@ -298,11 +296,9 @@ TEST_CASE("slow link: a member gets the values that it has missed, however long 
   for (const size_t i : {0, 1}) CHECK(story.lag(i, 2) < milliseconds(200));
 }
 
-TEST_CASE("slow link: an atomic value that would not cross it in time can be deleted") {
+TEST_CASE("slow link: a value that would not cross it in time can be deleted") {
   SlowLink story;
-  node::Request request = write_atomically("k");
-  std::get<node::AtomicRequest>(request).command.mutable_steps(0)->set_value(
-      std::string(kHugeBytes, 'v'));
+  const node::Request request = call_request({"SETNX", "k", std::string(kHugeBytes, 'v')});
   REQUIRE(std::holds_alternative<node::AtomicReply>(*story.call(0, request)));
   story.run_for(seconds(1));
   for (size_t i = 0; i < story.size(); ++i) story.crash(i);

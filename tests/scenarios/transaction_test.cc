@@ -137,6 +137,16 @@ TEST_CASE("transactions: a scan and a read find what is committed and not yet ap
   SUBCASE("scan") {
     CHECK(story.scan(1) == Words{"a", "b"});
   }
+  const auto keys_of_type = [&](node::ValueType type) {
+    const node::ScanRequest all{.count = 1000, .level = {}, .type = type};
+    return std::get<node::ScanReply>(*story.call(1, all)).keys.size();
+  };
+  SUBCASE("scan for their type") {
+    CHECK(keys_of_type(node::ValueType::kString) == 2);
+  }
+  SUBCASE("scan for another type") {
+    CHECK(keys_of_type(node::ValueType::kList) == 0);
+  }
   SUBCASE("read") {
     CHECK(story.read(1, "a") == "new");
     CHECK(story.read(2, "b") == "new");

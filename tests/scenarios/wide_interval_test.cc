@@ -72,7 +72,7 @@ TEST_CASE("expiry: no lifetime begins while the clocks that are heard differ wid
     for (const size_t i : {0, 1}) {
       const Instant began = story.now();
       CHECK(is_refused(story.call(i, put_request("k", "v", 20'000))));
-      CHECK(is_refused(story.call(i, take_lock(0, pb::AtomicStep::ABSENT, 20'000))));
+      CHECK(is_refused(story.call(i, take_lock(0, 20'000))));
       CHECK(story.now() - began < seconds(1));
       CHECK(heard(story.call(i, put_request("plain", "v"))) == "OK");
       CHECK(heard(story.call(i, put_request("ends", "v", 0))) == "OK");
@@ -126,11 +126,11 @@ TEST_CASE("expiry: a lock does not end early when one of two clocks was some sec
   story.run_for(seconds(9));
   for (const size_t i : {0, 1}) story.start(i);
   story.run_for(seconds(7));
-  story.call(0, take_lock(0, pb::AtomicStep::ABSENT, 10'000));
+  story.call(0, take_lock(0, 10'000));
   story.start(2);
   story.run_for(seconds(9));
   CHECK(story.read(0, "lock0") == "mine");
-  story.call(0, take_lock(1, pb::AtomicStep::ABSENT, 1000));  // the time is known again
+  story.call(0, take_lock(1, 1000));  // the time is known again
   story.run_for(seconds(2));
   for (const char* lock : {"lock0", "lock1"}) CHECK(story.read(0, lock) == "(nothing)");
 }

@@ -54,9 +54,10 @@ TEST_CASE("without time: one owner that lacks it fails no command of another dae
     constexpr int kLocks = 200;
     int taken = 0;
     for (int lock = 0; lock < kLocks; ++lock) {
-      story.submit(1, take_lock(lock, pb::AtomicStep::ALWAYS, 1000), [&](const node::Reply* reply) {
-        taken += std::holds_alternative<node::AtomicReply>(*reply);
-      });
+      story.submit(1, call_request({"PSETEX", "lock" + std::to_string(lock), "1000", "mine"}),
+                   [&](const node::Reply* reply) {
+                     taken += std::holds_alternative<node::AtomicReply>(*reply);
+                   });
       story.run_for(milliseconds(50));
     }
     story.run_for(seconds(5));

@@ -57,12 +57,11 @@ TEST_CASE("write rules: what a read has from one owner, the next read could miss
 }
 
 TEST_CASE("write rules: SET NX would fail for a value that nobody can read") {
-  check_needed(Rule::kStoreUnlessAgreed, {"not done, first", "not done, (nothing)"},
-               [](WriteStory& story) {
-                 story.leave_with(kA, kX, put_request("k", "first"));
-                 return Answers{story.run_without({kC}, kY, setnx_request("k", "second")),
-                                story.run_without({kA}, kZ, get_request("k"))};
-               });
+  check_needed(Rule::kStoreUnlessAgreed, {"0, first", "0, (nothing)"}, [](WriteStory& story) {
+    story.leave_with(kA, kX, put_request("k", "first"));
+    return Answers{story.run_without({kC}, kY, setnx_request("k", "second")),
+                   story.run_without({kA}, kZ, get_request("k"))};
+  });
 }
 
 // Y builds on the store that only A has, and then the other owners refuse that store.
@@ -193,7 +192,7 @@ TEST_CASE("write rules: a renewal that one owner has would bring back what was f
 
 // The read of another key raises the floors of all owners, so the end of "k" is not written.
 TEST_CASE("write rules: so would a renewal that all owners get late") {
-  check_needed(Rule::kRenewInTime, {"(nothing), not done, (nothing)", "(nothing), done, v"},
+  check_needed(Rule::kRenewInTime, {"(nothing), 0, (nothing)", "(nothing), 1, v"},
                [](WriteStory& story) {
                  for (const char* key : {"other", "k"}) story.prepare(key, "v", 500);
                  const auto late = story.begin_and_stall(kX, pexpire_request("k", 600'000));

@@ -14,10 +14,14 @@ using Step = pb::AtomicStep;
 // Of one key. The check takes longer the more there are.
 constexpr size_t kCommandsMax = 200;
 
-Step& add(pb::AtomicCommand& command, Step::Kind kind) {
-  Step& step = *command.add_steps();
-  step.set_kind(kind);
-  return step;
+// All that a GetRequest tells, but for the stored bytes of a collection.
+pb::AtomicCommand reads_of(const std::string& key) {
+  return command_from({{"TYPE", key}, {"MGET", key}, {"PEXPIRETIME", key}});
+}
+
+node::AtomicState state_in(const node::GetReply& read) {
+  if (!read.found) return {};
+  return {std::string(read.value()), static_cast<uint64_t>(read.expires_at_ms), read.type};
 }
 
 // A lock that counts its holders, as a library would write it.
@@ -104,8 +108,7 @@ void AtomicWorkload::read_all(size_t i) {
   if (clients_ == 0) return;
   for (Key& key : keys_) {
     send(i, key, read(key), false);
-    node::AtomicRequest get{.key = key.name, .command = {}};
-    add(get.command, Step::GET);
+    node::AtomicRequest get{.key = key.name, .command = reads_of(key.name)};
     add_content_reads(key.name, get.command);
     send(i, key, {.request = get, .command = get.command}, false);
   }
@@ -116,9 +119,7 @@ std::string AtomicWorkload::new_value() {
 }
 
 AtomicWorkload::Ask AtomicWorkload::read(const Key& key) {
-  Ask ask{.request = get_request(key.name)};
-  add(ask.command, Step::GET);
-  return ask;
+  return {.request = get_request(key.name), .command = reads_of(key.name)};
 }
 
 // Of a lock; most are short, so that commands meet their end.
@@ -135,12 +136,13 @@ AtomicWorkload::Ask AtomicWorkload::write(const Key& key) {
   }
   const std::string value = new_value();
   Ask ask{.request = put_request(key.name, value)};
-  Step& set = add(ask.command, Step::SET);
-  set.set_value(value);
+  Words set{"SET", key.name, value};
   if (random_.chance(key.kind == kLock ? 500'000 : 100'000)) {
-    set.set_expires_at_ms(new_expiry());
-    std::get<node::PutRequest>(ask.request).expires_at_ms = set.expires_at_ms();
+    const int64_t at_ms = new_expiry();
+    std::get<node::PutRequest>(ask.request).expires_at_ms = at_ms;
+    set.insert(set.end(), {"PXAT", std::to_string(at_ms)});
   }
+  ask.command = command_from({set});
   return ask;
 }
 
@@ -152,11 +154,10 @@ AtomicWorkload::Ask AtomicWorkload::change(const Key& key) {
   if (key.changed != 0 && random_.chance(100'000)) {
     request.command.set_is_watched(true);
     request.command.set_watched_hlc(key.changed);
-    request.command.set_had_value(key.value.existed());
-    ask.is_watched = true;
-    ask.watched = key.value;
-    ask.command.clear_steps();
-    add(ask.command, Step::GET);
+    request.command.set_had_value(key.state.value.has_value());
+    ask.command = reads_of(key.name);
+    node::AtomicState watched = key.state;
+    ask.watched = apply_to(watched, ask.command);
     ask.command.mutable_steps()->MergeFrom(request.command.steps());
   }
   ask.request = std::move(request);
@@ -185,7 +186,7 @@ Words AtomicWorkload::lifetime_words(const std::string& key) {
 void AtomicWorkload::add_steps(const Key& key, pb::AtomicCommand& command) {
   const auto call = [&](const Words& words) { *command.add_steps() = call_step(words); };
   const std::string& name = key.name;
-  const std::string& seen = key.value.value();
+  const std::string seen = key.state.value.value_or("");
   const uint64_t common = random_.below(100);
   if (common < 8) return call({"SET", name, new_value(), "IFEQ", seen});
   if (common < 12) return call({"GETSET", name, new_value()});
@@ -237,14 +238,8 @@ void AtomicWorkload::hear(Key& key, LinearHistory::Id id, const Ask& ask,
     hear_error(key, id, *error);
   } else if (const auto* got = std::get_if<node::GetReply>(&reply)) {
     ++figures_.reads;
-    pb::AtomicOutcome outcome;
-    pb::StepOutcome& step = *outcome.add_steps();
-    step.set_is_done(true);
-    step.set_existed(got->found);
-    if (got->found) step.set_type(std::to_underlying(got->type));
-    if (got->found) step.set_value(std::string(got->value()));
-    if (got->found) step.set_expires_at_ms(got->expires_at_ms);
-    key.value = step;
+    key.state = state_in(*got);
+    const pb::AtomicOutcome outcome = apply_to(key.state, ask.command);
     key.changed = got->changed;
     key.history.end(id, now, &outcome);
   } else if (const auto* done = std::get_if<node::AtomicReply>(&reply)) {
@@ -253,8 +248,7 @@ void AtomicWorkload::hear(Key& key, LinearHistory::Id id, const Ask& ask,
       return key.history.refuse(id);
     }
     ++figures_.commands;
-    pb::AtomicOutcome outcome;
-    if (ask.is_watched) *outcome.add_steps() = ask.watched;
+    pb::AtomicOutcome outcome = ask.watched;
     outcome.mutable_steps()->MergeFrom(done->outcome.steps());
     key.history.end(id, now, &outcome);
   } else {

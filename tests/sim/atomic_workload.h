@@ -55,7 +55,7 @@ class AtomicWorkload {
     Kind kind;
     LinearHistory history{};
     // As it was read last.
-    pb::StepOutcome value{};
+    node::AtomicState state{};
     uint64_t changed = 0;
   };
 
@@ -63,9 +63,8 @@ class AtomicWorkload {
   struct Ask {
     node::Request request{};
     pb::AtomicCommand command{};
-    // The command is the request's, behind a read of this watched value.
-    bool is_watched = false;
-    pb::StepOutcome watched{};
+    // If the key is watched, the command begins with reads of it, and this is what they must find.
+    pb::AtomicOutcome watched{};
   };
 
   void think();

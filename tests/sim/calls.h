@@ -9,6 +9,7 @@
 #include "daemon/node/base/request.h"
 #include "daemon/node/values/command_table.h"
 #include "daemon/node/values/script_record.h"
+#include "daemon/node/values/steps.h"
 #include "storage/collection.h"
 
 namespace torc::sim {
@@ -23,7 +24,6 @@ inline std::string packed(const Words& words) {
 
 inline pb::AtomicStep call_step(const Words& words) {
   pb::AtomicStep step;
-  step.set_kind(pb::AtomicStep::CALL);
   step.set_value(packed(words));
   step.set_is_read_only(!node::find_value_command(words.front())->writes());
   step.set_publishes(node::find_value_command(words.front())->publishes());
@@ -41,6 +41,27 @@ inline pb::AtomicStep script_step(const std::string& script, const Words& keys =
   step.set_script(script);
   step.set_sha(node::sha_of(script));
   return step;
+}
+
+inline pb::AtomicCommand command_from(const std::vector<Words>& calls) {
+  pb::AtomicCommand command;
+  for (const Words& words : calls) *command.add_steps() = call_step(words);
+  return command;
+}
+
+// Of a command whose second word is its only key.
+inline node::AtomicRequest call_request(const Words& words) {
+  return {words.at(1), command_from({words})};
+}
+
+// Runs the steps on one key, without a Node.
+inline pb::AtomicOutcome apply_to(node::AtomicState& state, const pb::AtomicCommand& command,
+                                  uint64_t now_ms = 0) {
+  node::Key key{.state = std::move(state)};
+  node::Keyspace keyspace{.keys = {&key, 1}, .now_ms = now_ms};
+  pb::AtomicOutcome outcome = node::apply(command, keyspace);
+  state = std::move(key.state);
+  return outcome;
 }
 
 // As a session makes it.

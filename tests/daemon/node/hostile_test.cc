@@ -12,6 +12,7 @@
 #include "storage/hlc.h"
 #include "tests/daemon/node/batches.h"
 #include "tests/daemon/node/node_harness.h"
+#include "tests/sim/calls.h"
 
 namespace torc::node::hostile_test {
 namespace {
@@ -66,15 +67,6 @@ struct Cluster : NodeHarness {
 
   RequestId sent = 1'000'000;
 };
-
-AtomicRequest step(std::string key, pb::AtomicStep::Kind kind, std::string value = {}) {
-  AtomicRequest request{.key = std::move(key), .command = {}};
-  pb::AtomicStep& step = *request.command.add_steps();
-  step.set_kind(kind);
-  step.set_value(std::move(value));
-  step.set_wants_value(true);
-  return request;
-}
 
 PutRequest deletion(std::string key) {
   PutRequest request;
@@ -165,12 +157,12 @@ TEST_CASE("hostile: large commands on one key, through all daemons at once") {
   Cluster cluster;
   const std::string value(4 << 20, 'v');
   RequestId next = 1'000'000;
-  const auto count_values_seen = [&](pb::AtomicStep::Kind kind, const std::string& written) {
+  const auto count_values_seen = [&](const sim::Words& words) {
     constexpr RequestId kEach = 5;
     const RequestId first = std::exchange(next, next + kEach);
     for (RequestId id = first; id < next; ++id) {
       for (uint32_t number = 1; number <= 3; ++number) {
-        cluster.daemon(number).node->on_command(id, step("k", kind, written), cluster.now());
+        cluster.daemon(number).node->on_command(id, sim::call_request(words), cluster.now());
       }
     }
     cluster.run(seconds(6));
@@ -179,23 +171,23 @@ TEST_CASE("hostile: large commands on one key, through all daemons at once") {
       for (uint32_t number = 1; number <= 3; ++number) {
         const auto* done = std::get_if<AtomicReply>(&cluster.daemon(number).answers.at(id));
         REQUIRE(done != nullptr);
-        seen += done->outcome.steps(0).value() == value;
+        seen += done->outcome.steps(0).value().contains(value);
       }
     }
     return seen;
   };
-  CHECK(count_values_seen(pb::AtomicStep::SET, value) == 14);  // the first one saw none
-  CHECK(count_values_seen(pb::AtomicStep::GET, {}) == 15);
+  CHECK(count_values_seen({"GETSET", "k", value}) == 14);  // the first one saw none
+  CHECK(count_values_seen({"GET", "k"}) == 15);
 }
 
 TEST_CASE("hostile: the largest value fits beside what its key remembers of earlier commands") {
   Cluster cluster;
   const std::string text(12 * 1024, 't');
   for (uint32_t number : {1, 2, 3, 1, 2, 3}) {
-    cluster.ask(number, step("k", pb::AtomicStep::SET, text));
+    cluster.ask(number, sim::call_request({"GETSET", "k", text}));
   }
   const std::string value(kValueBytesMax, 'v');
-  const Reply written = cluster.ask(1, step("k", pb::AtomicStep::SET, value));
+  const Reply written = cluster.ask(1, sim::call_request({"GETSET", "k", value}));
   REQUIRE(std::holds_alternative<AtomicReply>(written));
   const Reply read = cluster.ask(2, GetRequest{"k", {}});
   REQUIRE(std::holds_alternative<GetReply>(read));
@@ -321,7 +313,7 @@ TEST_CASE("hostile: an answer that cannot be one counts for no majority") {
     };
     const auto appends = [&] {
       return std::holds_alternative<AtomicReply>(
-          cluster.ask(1, step("k", pb::AtomicStep::APPEND, "+")));
+          cluster.ask(1, sim::call_request({"APPEND", "k", "+"})));
     };
     const GetRequest limited{.key = "k", .level = {}, .bytes_max = kSmallBytesMax};
     for (const uint32_t one : {2, 3}) {

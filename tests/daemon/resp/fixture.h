@@ -18,6 +18,7 @@
 
 #include "daemon/node/values/steps.h"
 #include "daemon/resp/session.h"
+#include "tests/sim/calls.h"
 
 namespace torc::resp {
 
@@ -177,7 +178,7 @@ struct FakeNode : SessionEnv {
     if (found != store.end()) {
       state = {before.value, static_cast<uint64_t>(before.expires_at_ms)};
     }
-    outcome = node::apply(command, state, static_cast<uint64_t>(now_ms));
+    outcome = sim::apply_to(state, command, static_cast<uint64_t>(now_ms));
     if (state.value) {
       store[key] = {*state.value, static_cast<int64_t>(state.expires_at_ms), ++version};
     } else {

@@ -21,7 +21,7 @@ using sim::script_step;
 std::string run(const pb::AtomicStep& step, AtomicState& state) {
   pb::AtomicCommand command;
   *command.add_steps() = step;
-  const pb::AtomicOutcome outcome = apply(command, state, 1000);
+  const pb::AtomicOutcome outcome = sim::apply_to(state, command, 1000);
   return outcome.steps(0).error() + outcome.steps(0).value();
 }
 
@@ -168,7 +168,7 @@ TEST_CASE("script: the cluster keeps all loaded ones, and the newest of the othe
   keep.set_kind(pb::AtomicStep::KEEP_SCRIPT);
   for (size_t i = 0; i < kEvaluatedScriptsMax + 2; ++i) {
     keep.set_script(std::to_string(i));
-    keep.set_number(i == 0 ? 1 : 0);
+    keep.set_is_for_good(i == 0);
     CHECK(run(keep, state).empty());
   }
   const auto kept = storage::scripts_in(*state.value);
@@ -186,7 +186,7 @@ TEST_CASE("collections: a transaction that goes through too many elements writes
   pb::AtomicCommand command;
   *command.add_steps() = call_step({"RPOP", "k"});
   for (int i = 0; i < 100; ++i) *command.add_steps() = call_step({"LPOS", "k", "none"});
-  CHECK(apply(command, state, 0).steps(0).error() == kTooMuchWork);
+  CHECK(sim::apply_to(state, command).steps(0).error() == kTooMuchWork);
   CHECK(state == before);
 }
 
@@ -199,7 +199,7 @@ TEST_CASE("script: the largest value is read beside short answers, as in a trans
     for (int i = 0; i < 4000; ++i) *command.add_steps() = call_step({"STRLEN", "k"});
     *command.add_steps() = read;
     *command.add_steps() = read;
-    const pb::AtomicOutcome outcome = apply(command, state, 0);
+    const pb::AtomicOutcome outcome = sim::apply_to(state, command);
     CHECK((outcome.steps(4000).value() == bulk));
     CHECK(outcome.steps(4001).error().starts_with("TOOBIG"));
   }
@@ -213,7 +213,7 @@ TEST_CASE("collections: a pop whose reply has no permit is undone") {
   pb::AtomicCommand command;
   *command.add_steps() = call_step({"LPOP", "k"});
   command.set_returned_bytes_max(100);
-  CHECK(apply(command, state, 0).refused_bytes() > 200);
+  CHECK(sim::apply_to(state, command).refused_bytes() > 200);
   CHECK(state == before);
 }
 

@@ -4,7 +4,7 @@
 
 #include "tests/scenarios/expiry_story.h"
 
-namespace torc::sim::atomic_expiry_test {
+namespace torc::sim::lock_expiry_test {
 namespace {
 
 using std::chrono::seconds;
@@ -15,11 +15,10 @@ constexpr int kLocks = 9;
 TEST_CASE("expiry: a renewal that was cut off does not bring back what a read found expired") {
   Story story;
   story.form();
-  for (int k = 0; k < kLocks; ++k)
-    REQUIRE(story.call(0, take_lock(k, pb::AtomicStep::ABSENT, 3000)));
+  for (int k = 0; k < kLocks; ++k) REQUIRE(story.call(0, take_lock(k, 3000)));
   story.isolate(0);
   for (int k = 0; k < kLocks; ++k) {
-    story.submit(0, take_lock(k, pb::AtomicStep::PRESENT, 600'000), [](const node::Reply*) {});
+    story.submit(0, take_lock(k, 600'000, "XX"), [](const node::Reply*) {});
   }
   story.run_for(seconds(20));
   for (int k = 0; k < kLocks; ++k) CHECK(story.read(1, "lock" + std::to_string(k)) == "(nothing)");
@@ -34,9 +33,7 @@ TEST_CASE("expiry: a renewal that was cut off does not bring back what a read fo
 int locks_taken(Story& story, size_t i) {
   int taken = 0;
   for (int k = 0; k < kLocks; ++k) {
-    const auto reply = story.call(i, take_lock(k, pb::AtomicStep::ABSENT, kHourMs / 2));
-    const auto* const done = std::get_if<node::AtomicReply>(&*reply);
-    taken += done != nullptr && done->outcome.steps(0).is_done();
+    taken += heard_of(story.call(i, take_lock(k, kHourMs / 2))) == "OK";
   }
   return taken;
 }
@@ -117,14 +114,12 @@ TEST_CASE("expiry: a short suspension that is measured too long ends no lock ear
   for (const std::vector<size_t>& sleepers : {std::vector<size_t>{2}, {3, 4}}) {
     ExpiryStory story(sleepers.back() + 1);
     story.run_for(seconds(5));
-    for (int k = 0; k < kLocks; ++k) story.call(0, take_lock(k, pb::AtomicStep::ABSENT, 7000));
+    for (int k = 0; k < kLocks; ++k) story.call(0, take_lock(k, 7000));
     for (const size_t i : sleepers) suspend_too_long(story, i);
     int taken = 0;
     for (int k = 0; k < kLocks; ++k) {
-      story.submit(0, take_lock(k, pb::AtomicStep::ABSENT, 1000), [&](const node::Reply* reply) {
-        const auto* const done = std::get_if<node::AtomicReply>(reply);
-        taken += done != nullptr && done->outcome.steps(0).is_done();
-      });
+      story.submit(0, take_lock(k, 1000),
+                   [&](const node::Reply* reply) { taken += heard_of(*reply) == "OK"; });
     }
     story.run_for(seconds(8));
     CHECK(taken == 0);
@@ -136,7 +131,7 @@ TEST_CASE("expiry: the errors of suspensions that follow each other do not add u
   for (const int gap_s : {1, 3, 4, 5}) {
     ExpiryStory story;
     story.run_for(seconds(5));
-    for (int k = 0; k < kLocks; ++k) story.call(0, take_lock(k, pb::AtomicStep::ABSENT, 60'000));
+    for (int k = 0; k < kLocks; ++k) story.call(0, take_lock(k, 60'000));
     for (int times = 0; times < 7; ++times) {
       suspend_too_long(story, 2);
       story.run_for(seconds(gap_s));
@@ -170,7 +165,7 @@ TEST_CASE("expiry: members that keep stalling together go on with locks") {
       for (size_t i = 0; i < members; ++i) story.node(i).pause();
       story.run_for(std::chrono::milliseconds(1200));
       for (size_t i = 0; i < members; ++i) story.node(i).resume();
-      story.submit(0, take_lock(k, pb::AtomicStep::ABSENT, 1000), [&](const node::Reply* reply) {
+      story.submit(0, take_lock(k, 1000), [&](const node::Reply* reply) {
         answered += std::get_if<node::AtomicReply>(reply) != nullptr;
       });
       story.run_for(std::chrono::milliseconds(1800));
@@ -180,4 +175,4 @@ TEST_CASE("expiry: members that keep stalling together go on with locks") {
 }
 
 }  // namespace
-}  // namespace torc::sim::atomic_expiry_test
+}  // namespace torc::sim::lock_expiry_test

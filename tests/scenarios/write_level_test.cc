@@ -5,7 +5,7 @@
 #include "storage/record.h"
 #include "tests/scenarios/step_requests.h"
 
-namespace torc::sim::atomic_level_test {
+namespace torc::sim::write_level_test {
 namespace {
 
 using node::Level;
@@ -43,7 +43,7 @@ struct LevelStory : Story {
   }
 };
 
-TEST_CASE("atomic level: at all, every disk has the result before the answer") {
+TEST_CASE("write level: at all, every disk has the result before the answer") {
   for (size_t slow = 0; slow < 3; ++slow) {
     LevelStory story;
     story.slow_down(slow);
@@ -52,7 +52,7 @@ TEST_CASE("atomic level: at all, every disk has the result before the answer") {
   }
 }
 
-TEST_CASE("atomic level: a SET keeps its level when it meets a counter") {
+TEST_CASE("write level: a SET keeps its level when it meets a counter") {
   for (size_t slow = 0; slow < 3; ++slow) {
     LevelStory story;
     story.slow_down(slow);
@@ -63,7 +63,7 @@ TEST_CASE("atomic level: a SET keeps its level when it meets a counter") {
   }
 }
 
-TEST_CASE("atomic level: with an owner down, nothing happens at all, and a number may be met") {
+TEST_CASE("write level: with an owner down, nothing happens at all, and a number may be met") {
   LevelStory story(5);
   story.crash(4);
   story.run_for(seconds(30));
@@ -74,7 +74,7 @@ TEST_CASE("atomic level: with an owner down, nothing happens at all, and a numbe
   CHECK(disks_with(story, "2") == 4);
 }
 
-TEST_CASE("atomic level: a command that waits for a silent owner holds up no other") {
+TEST_CASE("write level: a command that waits for a silent owner holds up no other") {
   for (size_t silent = 0; silent < 3; ++silent) {
     LevelStory story;
     const size_t asked = (silent + 1) % 3;
@@ -91,7 +91,7 @@ TEST_CASE("atomic level: a command that waits for a silent owner holds up no oth
   }
 }
 
-TEST_CASE("atomic level: a distant owner that has forgotten its promise gets the result soon") {
+TEST_CASE("write level: a distant owner that has forgotten its promise gets the result soon") {
   for (size_t restarted = 0; restarted < 3; ++restarted) {
     LevelStory story;
     story.crash(restarted);
@@ -107,7 +107,7 @@ TEST_CASE("atomic level: a distant owner that has forgotten its promise gets the
   }
 }
 
-TEST_CASE("atomic level: a SET that one owner refuses for a promise reaches it later") {
+TEST_CASE("write level: a SET that one owner refuses for a promise reaches it later") {
   for (size_t refusing = 0; refusing < 3; ++refusing) {
     for (int lead_us = 0; lead_us < 3000; lead_us += 100) {
       Story story(3, 1 + lead_us);
@@ -122,7 +122,7 @@ TEST_CASE("atomic level: a SET that one owner refuses for a promise reaches it l
   }
 }
 
-TEST_CASE("atomic level: the commands of one round wait together") {
+TEST_CASE("write level: the commands of one round wait together") {
   LevelStory story;
   const uint64_t reads = story.node(2).metrics().replica_reads;
   int done = 0;
@@ -136,7 +136,7 @@ TEST_CASE("atomic level: the commands of one round wait together") {
   CHECK(story.node(2).metrics().replica_reads - reads < 20);
 }
 
-TEST_CASE("atomic level: a counter takes a SET at one while two owners are down") {
+TEST_CASE("write level: a counter takes a SET at one while two owners are down") {
   LevelStory story;
   story.crash(0);
   story.crash(1);
@@ -145,7 +145,7 @@ TEST_CASE("atomic level: a counter takes a SET at one while two owners are down"
   CHECK(heard(story.call(2, put)) == "OK");
 }
 
-TEST_CASE("atomic level: a SET at one replaces a counter that an owner has missed") {
+TEST_CASE("write level: a SET at one replaces a counter that an owner has missed") {
   Story story(3, 1, 3);
   story.form();
   story.crash(2);
@@ -163,4 +163,4 @@ TEST_CASE("atomic level: a SET at one replaces a counter that an owner has misse
 }
 
 }  // namespace
-}  // namespace torc::sim::atomic_level_test
+}  // namespace torc::sim::write_level_test

@@ -1,4 +1,4 @@
-// Causal keys that meet atomic commands.
+// Causal keys that meet the commands on strings.
 #include <doctest/doctest.h>
 
 #include <optional>
@@ -7,7 +7,7 @@
 #include "tests/scenarios/causal_story.h"
 #include "tests/scenarios/step_requests.h"
 
-namespace torc::sim::causal_atomic_test {
+namespace torc::sim::causal_type_test {
 namespace {
 
 using std::chrono::microseconds;
@@ -45,26 +45,22 @@ TEST_CASE("causal: so does one whose owners differ while a third has just crashe
   CHECK(story.setv(1, key, "b") == "OK");
 }
 
-TEST_CASE("causal: a key whose values are deleted takes atomic commands") {
+TEST_CASE("causal: a key whose values are deleted can be a counter") {
   CausalStory story;
   const node::AtomicRequest count = incr_request("k");
   CHECK(story.setv(0, "k", "v") == "OK");
   CHECK(is_wrong_type(story.call(0, count)));
   CHECK(story.delv(0, "k", story.getv(0, "k").context) == "OK");
   CHECK(story.set(0, "k", "1") == "OK");
-  const auto reply = story.call(0, count);
-  REQUIRE(reply);
-  REQUIRE(std::holds_alternative<node::AtomicReply>(*reply));
-  CHECK(std::get<node::AtomicReply>(*reply).outcome.steps(0).number() == 2);
+  CHECK(heard_of(story.call(0, count)) == "2");
 }
 
-TEST_CASE("causal: an atomic command that was refused does not keep a key from being repaired") {
+TEST_CASE("causal: an INCR that was refused does not keep a key from being repaired") {
   for (size_t reader = 0; reader < 3; ++reader) {
     CausalStory story;
     story.run_for(seconds(10));
     CHECK(story.setv(0, "k", "v") == "OK");
-    node::AtomicRequest count{.key = "k", .command = {}};
-    count.command.add_steps()->set_kind(pb::AtomicStep::ADD);
+    const node::AtomicRequest count = incr_request("k");
     story.isolate(2);
     story.run_for(seconds(30));
     CHECK(story.setv(0, "k", "w") == "OK");
@@ -77,10 +73,10 @@ TEST_CASE("causal: an atomic command that was refused does not keep a key from b
   }
 }
 
-TEST_CASE("causal: after an atomic command that was refused, a plain write is refused, too") {
+TEST_CASE("causal: after an INCR that was refused, a SET is refused, too") {
   CausalStory story;
   story.run_for(seconds(10));
-  REQUIRE(heard_of(story.call(0, vain_request("k"))) == "not done");
+  REQUIRE(heard_of(story.call(0, vain_request("k"))) == "0");
   story.run_for(microseconds(50'000));
   REQUIRE(story.setv(0, "k", "v") == "OK");
   story.run_for(microseconds(50'000));
@@ -92,8 +88,7 @@ TEST_CASE("causal: after an atomic command that was refused, a plain write is re
 TEST_CASE("causal: a counter takes causal values once it is deleted") {
   CausalStory story;
   story.run_for(seconds(10));
-  node::AtomicRequest count{.key = "k", .command = {}};
-  count.command.add_steps()->set_kind(pb::AtomicStep::ADD);
+  const node::AtomicRequest count = incr_request("k");
   REQUIRE(std::holds_alternative<node::AtomicReply>(*story.call(0, count)));
   story.run_for(seconds(120));
   CHECK(is_wrong_type(story.call(0, CausalStory::putv("k", "v", ""))));
@@ -109,4 +104,4 @@ TEST_CASE("causal: a counter takes causal values once it is deleted") {
 }
 
 }  // namespace
-}  // namespace torc::sim::causal_atomic_test
+}  // namespace torc::sim::causal_type_test
