@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "daemon/node/base/text.h"
+#include "tests/sim/calls.h"
 #include "tests/sim/linear_search.h"
 
 namespace torc::sim {
@@ -26,22 +27,19 @@ std::string to_string(const node::AtomicState& state) {
 }
 
 std::string to_string(const pb::AtomicStep& step) {
-  std::string text = pb::AtomicStep::Kind_Name(step.kind());
-  if (!step.value().empty()) text += " " + quote(step.value());
-  if (step.number() != 0) text += " " + std::to_string(step.number());
-  if (step.has_expires_at_ms()) text += " until " + std::to_string(step.expires_at_ms());
-  if (step.condition() != pb::AtomicStep::ALWAYS) {
-    text += " if " + pb::AtomicStep::Condition_Name(step.condition());
-  }
-  return step.condition() == pb::AtomicStep::EQUAL ? text + " " + quote(step.expected()) : text;
+  const node::UnpackedWords unpacked(step.value());
+  const node::Arguments words = unpacked.arguments();
+  std::string text = step.has_script() ? "EVAL " + quote(step.script()) : "";
+  for (size_t i = 0; i < words.size(); ++i)
+    text += (text.empty() ? "" : " ") + node::printable(words[i], kTextMax);
+  return text;
 }
 
 std::string to_string(const pb::StepOutcome& outcome) {
-  if (!outcome.error().empty()) return outcome.error();
-  if (!outcome.is_done()) return "not done";
-  if (!outcome.value().empty()) return quote(outcome.value());
-  if (outcome.number() != 0) return std::to_string(outcome.number());
-  return outcome.existed() ? "done" : "done, was absent";
+  std::string text = outcome.error();
+  for (const std::string& word : words_in(outcome.value()))
+    text += (text.empty() ? "" : " ") + quote(word);
+  return text;
 }
 
 template <typename Items>
@@ -83,9 +81,6 @@ void LinearHistory::end(Id id, Instant now, const pb::AtomicOutcome* outcome) {
 }
 
 std::string LinearHistory::comparable(pb::AtomicOutcome outcome) {
-  for (pb::StepOutcome& step : *outcome.mutable_steps()) {
-    if (step.type() != std::to_underlying(storage::ValueType::kString)) step.clear_value();
-  }
   outcome.clear_supplies();  // the daemon keeps them
   return outcome.SerializeAsString();
 }

@@ -48,7 +48,7 @@ class LinearHistory {
   // after it was found expired.
   Finding check(int64_t expiry_slack_ms) const;
 
-  // Encoded, without the stored bytes of collections: the model keeps these flat.
+  // Encoded, as far as a client sees it.
   static std::string comparable(pb::AtomicOutcome outcome);
 
  private:

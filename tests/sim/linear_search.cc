@@ -4,27 +4,10 @@
 #include <bit>
 #include <utility>
 
+#include "tests/sim/calls.h"
 #include "tests/sim/wall_clock.h"
 
 namespace torc::sim {
-namespace {
-
-// Whether it left the state as it was.
-bool only_reads(const LinearHistory::Operation& operation) {
-  pb::AtomicOutcome outcome;
-  if (operation.outcome) static_cast<void>(outcome.ParseFromString(*operation.outcome));
-  for (int i = 0; i < operation.command.steps_size(); ++i) {
-    const pb::AtomicStep& step = operation.command.steps(i);
-    // The outcome of these does not tell whether they have written.
-    const bool has_reply =
-        step.kind() == pb::AtomicStep::CALL || step.kind() == pb::AtomicStep::SCRIPT;
-    const bool is_done = has_reply || i >= outcome.steps_size() || outcome.steps(i).is_done();
-    if (is_done && step.kind() != pb::AtomicStep::GET && !step.is_read_only()) return false;
-  }
-  return true;
-}
-
-}  // namespace
 
 LinearSearch::LinearSearch(const std::vector<Operation>& operations, int64_t expiry_slack_ms)
     : expiry_slack_ms_(expiry_slack_ms) {
@@ -55,7 +38,7 @@ LinearSearch::LinearSearch(const std::vector<Operation>& operations, int64_t exp
 
 bool LinearSearch::add_running(std::vector<Running>& running, Slots& unanswered,
                                const Operation& operation) {
-  Running added{.operation = &operation, .only_reads = only_reads(operation)};
+  Running added{.operation = &operation, .only_reads = node::only_reads(operation.command)};
   if (!operation.is_answered() && added.only_reads) return true;
   auto slot = std::ranges::find(running, nullptr, &Running::operation);
   if (slot == running.end()) {
@@ -138,7 +121,7 @@ bool LinearSearch::follow(const Configuration& from, size_t slot, bool is_over) 
   const uint64_t end = from.state.expires_at_ms;
   if (is_over ? !may_be_over(*operation, end) : !may_be_alive(*operation, end)) return false;
   node::AtomicState state = is_over ? node::AtomicState() : from.state;
-  pb::AtomicOutcome outcome = node::apply(operation->command, state, 0);
+  pb::AtomicOutcome outcome = apply_to(state, operation->command);
   if (operation->outcome && LinearHistory::comparable(std::move(outcome)) != *operation->outcome)
     return false;
   open_.push_back({from.answer, std::move(state), from.done | bit});

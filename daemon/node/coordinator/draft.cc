@@ -389,7 +389,7 @@ Outcome Draft::apply_steps(const pb::AtomicCommand& command) {
     return {std::move(reply)};
   }
   if (command.kept_hlc() != 0 && log_.made >= command.kept_hlc()) {
-    reply.outcome.add_steps()->set_is_done(true);
+    reply.outcome.add_steps();
     return {std::move(reply)};
   }
   if (!has_value_) run_.need = Run::Need::kValue;

@@ -99,7 +99,6 @@ bool TransactionQueue::take_over() {
   for (Command& command : std::exchange(context_.need_keys, {})) {
     auto& atomic = std::get<AtomicRequest>(command.request);
     TransactionRequest::Key key{atomic.key};
-    for (pb::AtomicStep& step : *atomic.command.mutable_steps()) step.set_key(atomic.key);
     pb::AtomicCommand steps;
     steps.mutable_steps()->Swap(atomic.command.mutable_steps());
     steps.set_returned_bytes_max(atomic.command.returned_bytes_max());
