@@ -33,13 +33,6 @@ node::Request flush_incr(const std::string& key) {
   return calls_on({key}, {{"INCR", key}});
 }
 
-// From now on it learns of no new epoch.
-void keep_behind(Story& story, size_t i) {
-  story.node(i).set_sieve([](const pb::Envelope& message) {
-    return message.has_topology() || message.has_agreement();
-  });
-}
-
 TEST_CASE_FIXTURE(FlushStory,
                   "flush: all keys are gone at the answer, also for who has missed it") {
   crash(2);
@@ -80,6 +73,7 @@ TEST_CASE_FIXTURE(FlushStory, "flush: without a majority it is refused, and neve
   crash(2);
   run_for(seconds(3));
   CHECK(refused(flush(0)));
+  run_for(seconds(1));
   start(1);
   start(2);
   settle();
@@ -240,14 +234,17 @@ TEST_CASE("flush: a kept write from before it is not handed over") {
   }
 }
 
-// B, C and Z stay in the old epoch.
+// Two owners and the reader vote, but do not hear of the decision.
 TEST_CASE("flush rules: were it answered early, owners that lag would still serve the keys") {
   check_needed(Rule::kFlushIsHeld, {"TIMEOUT, old", "OK, old"}, [](WriteStory& story) {
     story.prepare("k", "old");
-    story.node(kB).set_sieve([](const pb::Envelope& message) { return message.has_topology(); });
-    for (const size_t i : {kC, kZ}) keep_behind(story, i);
+    const membership::Topology& topology = story.newest_view()->topology();
+    const std::string proposer = topology.find(membership::voters(topology).front())->name();
+    const size_t reader = proposer == "n6" ? kY : kZ;
+    for (const size_t i : {proposer == "n2" ? kA : kB, proposer == "n3" ? kA : kC, reader})
+      story.node(i).set_sieve([](const pb::Envelope& message) { return message.has_topology(); });
     const auto flushed = story.begin(kX, FlushRequest{});
-    return Answers{story.await(flushed), story.read(kZ, "k")};
+    return Answers{story.await(flushed), story.read(reader, "k")};
   });
 }
 

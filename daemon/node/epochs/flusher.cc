@@ -70,6 +70,7 @@ void Flusher::order() {
 }
 
 void Flusher::send(uint64_t epoch, uint32_t databases, NodeId proposer) {
+  const Duration left = flush_.began + request_timeout(*cluster_.view) - runtime_.now.at;
   for (const pb::TopologyMember& named : cluster_.view->topology().body().members()) {
     const NodeId member{named.id()};
     if (flush_.holders.contains(member)) continue;
@@ -79,6 +80,7 @@ void Flusher::send(uint64_t epoch, uint32_t databases, NodeId proposer) {
     order.set_databases(databases);
     order.set_id(flush_.id);
     order.set_proposer(proposer.value);
+    order.set_patience_ms(static_cast<uint32_t>(left / std::chrono::milliseconds(1)));
     runtime_.send_to(member, cluster_.address_of(member), Channel::kStream, message);
   }
 }
@@ -129,8 +131,9 @@ void Flusher::on_order(const pb::Envelope& message) {
   cluster_.flush_expected_until = runtime_.now.at + kPatience;
   if (order.proposer() != cluster_.self.value) return;
   if (order.epoch() < epoch && from != cluster_.self) topology_.tell(cluster_.address_of(from));
-  if (order.epoch() == epoch && proposed_.insert(order.id()).second)
-    propose_({.change = {.flush = EpochChange::Flush{epoch, order.databases(), order.id()}}});
+  if (order.epoch() != epoch || !proposed_.insert(order.id()).second) return;
+  propose_({.change = {.flush = EpochChange::Flush{epoch, order.databases(), order.id()}},
+            .patience = std::chrono::milliseconds(order.patience_ms())});
 }
 
 void Flusher::answer_askers() {
