@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "daemon/ctl/transfer/page_size.h"
+#include "daemon/ctl/transfer/pending_cursor.h"
 
 namespace torc::ctl {
 
@@ -112,43 +113,35 @@ class StreamReader {
 
   bool read_pending(const std::string& group) {
     PageSize size;
-    for (std::string from = "-";;) {
-      const size_t count = size.count();
+    for (PendingCursor cursor; !cursor.is_at_end();) {
       std::vector<Reply> replies;
-      if (!ask({{"XPENDING", key_, group, from, "+", std::to_string(count)}}, replies) ||
-          !are_answers(replies)) {
+      if (!ask({cursor.question(key_, group, size.count())}, replies) || !are_answers(replies))
         return false;
-      }
-      const redisReply& page = *replies.front();
-      if (!add_pending(group, page, size)) return false;
-      if (page.elements < count) return true;
-      from = "(" + word_at(*page.element[page.elements - 1], kPendingId);
+      const auto page = cursor.take(*replies.front());
+      if (!page) end_.error = page.error();
+      if (!page || !add_pending(group, *page, size)) return false;
     }
+    return true;
   }
 
-  bool add_pending(const std::string& group, const redisReply& page, PageSize& size) {
+  bool add_pending(const std::string& group, const std::vector<PendingEntry>& page,
+                   PageSize& size) {
     const auto now = std::chrono::system_clock::now().time_since_epoch();
     const long long now_ms = std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
     std::vector<WordViews> questions;
-    for (const redisReply* const entry : parts_of(page)) {
-      if (entry->elements <= kPendingDeliveries) {
-        end_.error = "the answer to XPENDING is not understood";
-        return false;
-      }
-      const std::string_view id = text_of(*entry->element[kPendingId]);
-      questions.push_back({"XRANGE", key_, id, id});
-    }
+    questions.reserve(page.size());
+    for (const PendingEntry& entry : page)
+      questions.push_back({"XRANGE", key_, entry.id, entry.id});
     std::vector<Reply> messages;
     if (!ask(questions, messages) || !are_answers(messages)) return false;
     std::vector<redisReply*> parts;
-    for (size_t i = 0; i < page.elements; ++i) {
+    for (size_t i = 0; i < page.size(); ++i) {
       parts.push_back(messages[i].get());
-      const redisReply& entry = *page.element[i];
+      const PendingEntry& entry = page[i];
       if (messages[i]->elements > 0 &&
-          !add({"XCLAIM", key_, group, word_at(entry, kPendingConsumer), "0",
-                word_at(entry, kPendingId), "TIME",
-                std::to_string(now_ms - entry.element[kPendingIdle]->integer), "RETRYCOUNT",
-                word_at(entry, kPendingDeliveries), "FORCE", "JUSTID"})) {
+          !add({"XCLAIM", key_, group, entry.consumer, "0", entry.id, "TIME",
+                std::to_string(now_ms - entry.idle_ms), "RETRYCOUNT",
+                std::to_string(entry.deliveries), "FORCE", "JUSTID"})) {
         return false;
       }
     }

@@ -22,12 +22,6 @@ struct PagesEnd {
 std::expected<PagesEnd, std::string> read_stream(Client& client, const std::string& key,
                                                  PieceCutter& cutter);
 
-// The columns of XPENDING.
-constexpr size_t kPendingId = 0;
-constexpr size_t kPendingConsumer = 1;
-constexpr size_t kPendingIdle = 2;
-constexpr size_t kPendingDeliveries = 3;
-
 // A text or a number. Empty if it is null or missing.
 std::string word_at(const redisReply& array, size_t index);
 // Of the names and values that XINFO answers with.

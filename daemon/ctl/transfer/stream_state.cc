@@ -3,6 +3,7 @@
 #include <functional>
 #include <utility>
 
+#include "daemon/ctl/transfer/pending_cursor.h"
 #include "daemon/ctl/transfer/stream_reader.h"
 
 namespace torc::ctl {
@@ -17,7 +18,7 @@ struct GroupCursor {
   std::string_view name;
   StreamState* stream;
   StreamState::Group* group;
-  std::string from = "-";
+  PendingCursor pending{};
 };
 
 bool is_answer_for(const redisReply& reply, StreamState& stream) {
@@ -42,11 +43,10 @@ Outcome read_consumers(Client& client, const std::vector<GroupCursor>& cursors) 
 
 // A page of each. Leaves the cursors that have more.
 Outcome read_pending_pages(Client& client, std::vector<GroupCursor>& cursors) {
-  const std::string count = std::to_string(kPendingPerPage);
   std::vector<WordViews> questions;
   questions.reserve(cursors.size());
-  for (const GroupCursor& cursor : cursors)
-    questions.push_back({"XPENDING", cursor.key, cursor.name, cursor.from, "+", count});
+  for (GroupCursor& cursor : cursors)
+    questions.push_back(cursor.pending.question(cursor.key, cursor.name, kPendingPerPage));
   const auto replies = ask_with_retries(client, questions);
   if (!replies) return std::unexpected(replies.error());
   const auto now = std::chrono::steady_clock::now();
@@ -54,16 +54,13 @@ Outcome read_pending_pages(Client& client, std::vector<GroupCursor>& cursors) {
   for (size_t i = 0; i < cursors.size(); ++i) {
     const redisReply& page = *(*replies)[i];
     if (!is_answer_for(page, *cursors[i].stream)) continue;
-    for (const redisReply* const entry : parts_of(page)) {
-      if (entry->elements <= kPendingDeliveries)
-        return std::unexpected("the answer to XPENDING is not understood");
-      cursors[i].group->pending[word_at(*entry, kPendingId)] = {
-          word_at(*entry, kPendingConsumer), entry->element[kPendingDeliveries]->integer,
-          now - std::chrono::milliseconds(entry->element[kPendingIdle]->integer)};
+    const auto entries = cursors[i].pending.take(page);
+    if (!entries) return std::unexpected(entries.error());
+    for (const PendingEntry& entry : *entries) {
+      cursors[i].group->pending[entry.id] = {entry.consumer, entry.deliveries,
+                                             now - std::chrono::milliseconds(entry.idle_ms)};
     }
-    if (page.elements < kPendingPerPage) continue;
-    cursors[i].from = "(" + word_at(*page.element[page.elements - 1], kPendingId);
-    open.push_back(std::move(cursors[i]));
+    if (!cursors[i].pending.is_at_end()) open.push_back(std::move(cursors[i]));
   }
   cursors = std::move(open);
   return {};
