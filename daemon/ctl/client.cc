@@ -9,7 +9,6 @@
 #include <array>
 #include <cerrno>
 #include <chrono>
-#include <new>
 #include <thread>
 #include <utility>
 
@@ -19,6 +18,20 @@ namespace {
 constexpr int kConnectTimeoutS = 1;
 // From the first bytes of an answer to its last. The largest ones have some ten megabytes.
 constexpr std::chrono::seconds kWholeAnswerMax(60);
+// Commands that are sent together: a daemon's batch. One more is under way while it runs that, and
+// no further one, since a daemon stops reading when its answers are not read.
+constexpr size_t kSentAtOnce = 1024;
+
+void add_command(const std::vector<std::string_view>& arguments, std::string& bytes) {
+  const auto add_line = [&bytes](char mark, size_t number) {
+    bytes.append(1, mark).append(std::to_string(number)).append("\r\n");
+  };
+  add_line('*', arguments.size());
+  for (const std::string_view argument : arguments) {
+    add_line('$', argument.size());
+    bytes.append(argument).append("\r\n");
+  }
+}
 
 // The numeric addresses of a host; none if it does not resolve.
 std::vector<std::string> addresses_of(const std::string& host) {
@@ -183,18 +196,8 @@ std::expected<Client, std::string> Client::connect_to(const Endpoint& endpoint,
 }
 
 std::string format_command(const std::vector<std::string_view>& arguments) {
-  std::vector<const char*> data;
-  std::vector<size_t> sizes;
-  for (const std::string_view argument : arguments) {
-    data.push_back(argument.data());
-    sizes.push_back(argument.size());
-  }
-  char* bytes = nullptr;
-  const auto size =
-      redisFormatCommandArgv(&bytes, static_cast<int>(data.size()), data.data(), sizes.data());
-  if (size < 0) throw std::bad_alloc();
-  std::string command(bytes, static_cast<size_t>(size));
-  redisFreeCommand(bytes);
+  std::string command;
+  add_command(arguments, command);
   return command;
 }
 
@@ -264,9 +267,14 @@ bool Client::read_more() {
 
 std::expected<std::vector<Reply>, std::string> Client::run_here(
     const std::vector<std::vector<std::string_view>>& commands) {
-  for (const auto& arguments : commands) append(arguments);
   std::vector<Reply> replies;
-  while (replies.size() < commands.size()) {
+  for (size_t sent = 0; replies.size() < commands.size();) {
+    if (sent < commands.size() && sent <= replies.size() + kSentAtOnce) {
+      std::string bytes;
+      const size_t end = std::min(sent + kSentAtOnce, commands.size());
+      while (sent < end) add_command(commands[sent++], bytes);
+      append_bytes(bytes);
+    }
     replies.push_back(next_reply());
     if (!replies.back()) {
       return std::unexpected(endpoint_.to_string() + ": " + failure_of(*context_, tls_));

@@ -85,6 +85,9 @@ class Client {
   // Fails when the connection breaks; what was done then is unknown.
   std::expected<std::vector<Reply>, std::string> run_all(
       const std::vector<std::vector<std::string_view>>& commands);
+  // The same on this connection only, for commands that depend on its state.
+  std::expected<std::vector<Reply>, std::string> run_here(
+      const std::vector<std::vector<std::string_view>>& commands);
 
   // For a subscriber. The command goes out with the next receive(), which returns the next message
   // or answer, or null if none has begun within `wait`. An error of the cluster is a failure.
@@ -103,9 +106,6 @@ class Client {
                                                        const std::string& certified,
                                                        const Credentials& credentials);
 
-  // At this daemon only.
-  std::expected<std::vector<Reply>, std::string> run_here(
-      const std::vector<std::vector<std::string_view>>& commands);
   // Null when the connection broke, or no answer came in time.
   void append_bytes(const std::string& command);
   Reply exchange(const std::vector<std::string_view>& arguments);
