@@ -10,11 +10,15 @@
 namespace torc::ctl {
 namespace {
 
-// One try. Nothing is sent twice within it, since a second RPUSH would add its elements again.
+// Outlasts the tries of a rename, and ends a receipt that could not be deleted.
+constexpr std::string_view kReceiptSeconds = "3600";
+
+// One try. No element is sent twice within it, since a second RPUSH would add it again.
 class Stager {
  public:
   using End = StagedRestore::End;
   using Ended = std::expected<StagedRestore, std::string>;
+  using Replies = std::expected<std::vector<Reply>, std::string>;
 
   Stager(Client& client, const BackupKey& key, bool overwrites)
       : client_(client),
@@ -25,10 +29,8 @@ class Stager {
   Ended run(const std::function<Outcome()>& remove_causal) {
     if (const auto cleared = send({WordViews{"DEL", staging_key_}}); !cleared)
       return std::unexpected(cleared.error());
-    const auto now_ms = fetch_time_ms(client_);
-    if (!now_ms) return std::unexpected(now_ms.error());
-    if (key_.expires_at_ms != 0 && key_.expires_at_ms <= static_cast<uint64_t>(*now_ms))
-      return StagedRestore{End::kExpired};
+    if (Ended early = unless_expired(End::kRestored); !early || early->end == End::kExpired)
+      return early;
     const auto asked = send({WordViews{"TYPE", key_.key}});
     if (!asked) return std::unexpected(asked.error());
     const std::string_view type = text_of(*asked->front());
@@ -37,11 +39,14 @@ class Stager {
     if (!flaw_.empty()) return StagedRestore{End::kRefused, flaw_};
     if (const Outcome removed = type == "causal" ? remove_causal() : Outcome(); !removed)
       return std::unexpected(removed.error());
-    return rename(type != "none");
+    return rename_with_retries(type == "none" ? End::kRestored : End::kReplaced);
   }
 
   // Of what is left after run(). If that fails too, the next restore of the key does it.
-  void clean_up() { static_cast<void>(client_.run({"DEL", staging_key_})); }
+  void clean_up() {
+    static_cast<void>(client_.run({"UNWATCH"}));
+    static_cast<void>(client_.run({"DEL", staging_key_}));
+  }
   bool may_pass() const { return may_pass_; }
 
  private:
@@ -55,7 +60,31 @@ class Stager {
     });
   }
 
-  Ended rename(bool was_there) {
+  Ended unless_expired(End end) {
+    const auto now_ms = fetch_time_ms(client_);
+    if (!now_ms) return std::unexpected(now_ms.error());
+    const bool is_over =
+        key_.expires_at_ms != 0 && key_.expires_at_ms <= static_cast<uint64_t>(*now_ms);
+    return StagedRestore{is_over ? End::kExpired : end};
+  }
+
+  // A rename leaves a string in the staging key, as its receipt. So after an unknown outcome the
+  // type of that key tells whether the collection is renamed, still staged, or lost. WATCH keeps
+  // this true until EXEC, also if an earlier try is still running.
+  Ended rename_with_retries(End success) {
+    for (int tries = 1;; ++tries) {
+      const auto seen = send({WordViews{"WATCH", staging_key_}, WordViews{"TYPE", staging_key_}});
+      const std::string_view type = seen ? text_of(*seen->back()) : "";
+      if (type == "string") return unless_expired(success);
+      if (type == "none") return fail_for_now("its staging key was deleted");
+      Ended ended = seen ? rename(success) : std::unexpected(seen.error());
+      may_pass_ &= tries < kTriesMax;
+      if (ended || !std::exchange(may_pass_, false)) return ended;
+      std::this_thread::sleep_for(kRetryDelay);
+    }
+  }
+
+  Ended rename(End success) {
     std::vector<WordViews> commands = {WordViews{"MULTI"}};
     std::string at;
     if (key_.expires_at_ms != 0) {
@@ -65,29 +94,40 @@ class Stager {
       commands.push_back({"PEXPIREAT", staging_key_, at});
     }
     commands.push_back({overwrites_ ? "RENAME" : "RENAMENX", staging_key_, key_.key});
+    commands.push_back({"SET", staging_key_, "renamed", "NX", "EX", kReceiptSeconds});
     commands.push_back({"EXEC"});
     client_.wait_up_to(seconds_to_rename(staged_bytes_));
-    const auto replies = send(commands);
+    const auto replies = checked(client_.run_here(commands));
     client_.wait_up_to(Client::kAnswerTimeoutS);
     if (!replies) {
       // A client has made it a causal key.
       if (replies.error().starts_with("WRONGTYPE")) return StagedRestore{End::kKept};
       return std::unexpected(replies.error());
     }
+    if (replies->back()->type == REDIS_REPLY_NIL)
+      return fail_for_now("its staging key has changed");
     const auto results = parts_of(*replies->back());
-    if (results.empty()) return std::unexpected("the answer to EXEC is not understood");
-    const redisReply& renamed = *results.back();
+    if (results.size() < 2) return std::unexpected("the answer to EXEC is not understood");
+    const redisReply& renamed = *results[results.size() - 2];
     if (renamed.type == REDIS_REPLY_ERROR) {
       if (!at.empty() && results.front()->integer == 1) return StagedRestore{End::kExpired};
       return StagedRestore{End::kRefused, std::string(text_of(renamed))};
     }
     if (!overwrites_ && renamed.integer == 0) return StagedRestore{End::kKept};
-    return StagedRestore{was_there ? End::kReplaced : End::kRestored};
+    return StagedRestore{success};
+  }
+
+  Ended fail_for_now(const char* why) {
+    may_pass_ = true;
+    return std::unexpected(key_text(key_.key, key_.database) + ": " + why);
+  }
+
+  Replies send(const std::vector<WordViews>& commands) {
+    return checked(client_.run_all(commands));
   }
 
   // Fails with the first error.
-  std::expected<std::vector<Reply>, std::string> send(const std::vector<WordViews>& commands) {
-    auto replies = client_.run_all(commands);
+  Replies checked(Replies replies) {
     if (!replies) {
       may_pass_ = client_.reconnect();
       return replies;

@@ -21,7 +21,8 @@ struct StagedRestore {
 };
 
 // Unless it `overwrites`, the key stays as it is if it exists before the staging or after it.
-// Else `remove_causal` is called if it is a causal key. After trouble that may pass it begins anew.
+// Else `remove_causal` is called if it is a causal key. After trouble that may pass it begins anew,
+// or tries only the rename again if it has come so far.
 std::expected<StagedRestore, std::string> restore_staged(
     Client& client, const BackupKey& key, bool overwrites,
     const std::function<Outcome()>& remove_causal);
