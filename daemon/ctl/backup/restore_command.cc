@@ -20,13 +20,13 @@
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/counted.h"
 #include "daemon/ctl/files.h"
+#include "daemon/ctl/transfer/keyspace.h"
 #include "daemon/node/base/glob.h"
 #include "storage/collection.h"
 
 namespace torc::ctl {
 namespace {
 
-constexpr size_t kWrittenAtOnce = 512;
 constexpr size_t kWrittenBytesAtOnce = 4 << 20;
 // A larger collection takes several commands.
 constexpr size_t kFlatBytesMax = 1 << 20;
@@ -40,19 +40,14 @@ constexpr long long kHeadStartMs = 10'000;
 
 using Command = std::vector<std::string>;
 
-std::expected<bool, std::string> is_empty(Client& client, storage::Database database) {
-  if (const auto chosen = client.select(database); !chosen) return std::unexpected(chosen.error());
-  std::string cursor = "0";
-  do {
-    const auto page = client.ask({"SCAN", cursor, "COUNT", "1000"});
-    if (!page) return std::unexpected(page.error());
-    if ((*page)->type != REDIS_REPLY_ARRAY || (*page)->elements != 2) {
-      return std::unexpected("the answer to SCAN is not understood");
-    }
-    if ((*page)->element[1]->elements > 0) return false;
-    cursor = text_of(*(*page)->element[0]);
-  } while (cursor != "0");
-  return true;
+// Fails with `words` if any database has a key.
+Outcome check_empty(Client& client, const std::string& words) {
+  auto keyspace = Keyspace::open(client, std::nullopt);
+  if (!keyspace) return std::unexpected(keyspace.error());
+  Outcome scanned =
+      keyspace->scan([&words](Client&, const WordViews&) { return std::unexpected(words); });
+  if (!scanned || keyspace->gaps_text().empty()) return scanned;
+  return std::unexpected("the cluster may hold data: " + keyspace->gaps_text());
 }
 
 std::vector<std::vector<std::string_view>> views_of(const std::vector<Command>& commands) {
@@ -102,8 +97,9 @@ class Restorer {
     for (const std::string& value : *values) bytes_ += value.size();
     bytes_ += key.key.size();
     std::vector<Key>& group = groups_[key.database];
-    group.push_back({std::string(key.key), key.is_causal, *std::move(values), key.expires_at_ms, key.type});
-    const bool is_full = group.size() >= kWrittenAtOnce || bytes_ >= kWrittenBytesAtOnce;
+    group.push_back(
+        {std::string(key.key), key.is_causal, *std::move(values), key.expires_at_ms, key.type});
+    const bool is_full = group.size() >= kKeysWrittenAtOnce || bytes_ >= kWrittenBytesAtOnce;
     return is_full ? flush() : Outcome();
   }
 
@@ -167,7 +163,8 @@ class Restorer {
     using End = StagedRestore::End;
     const std::string name(key.key);
     if (Outcome chosen = client_.select(key.database); !chosen) return chosen;
-    const auto done = restore_staged(client_, key, overwrites_, [&] { return write({Command{"DEL", name}}); });
+    const auto done =
+        restore_staged(client_, key, overwrites_, [&] { return write({Command{"DEL", name}}); });
     if (!done) return std::unexpected(done.error());
     restored_ += done->end == End::kRestored || done->end == End::kReplaced;
     replaced_ += done->end == End::kReplaced;
@@ -432,11 +429,9 @@ Outcome restore(Client& client, const RestoreOptions& options) {
     if (status->value("cluster_id", std::string()) == backup->cluster_id()) {
       return std::unexpected(std::string("this is the cluster that the backup is of") + kAdvice);
     }
-    for (storage::Database database = 0; database < storage::kDatabases; ++database) {
-      const auto empty = is_empty(client, database);
-      if (!empty) return std::unexpected(empty.error());
-      if (!*empty) return std::unexpected(std::string("the cluster holds data") + kAdvice);
-    }
+    if (Outcome empty = check_empty(client, std::string("the cluster holds data") + kAdvice);
+        !empty)
+      return empty;
   }
   const uint64_t lead_ms = options.ignores_lead ? 0 : backup->lead_ms();
   print(lead_warning(lead_ms, "restore into an empty cluster with --ignore-lead"), stderr);

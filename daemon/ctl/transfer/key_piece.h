@@ -22,6 +22,8 @@ using WordViews = std::vector<std::string_view>;
 
 // A piece is larger only if a single element is.
 constexpr size_t kPieceBytesMax = 1 << 20;
+// Of small keys. Each batch costs a daemon two rounds and a sync, however few keys it has.
+constexpr size_t kKeysWrittenAtOnce = 4096;
 // A key of several pieces is built under its name with this suffix, and renamed when it is whole.
 constexpr std::string_view kStagingSuffix = ".torc-partial";
 // How long to wait for that. A daemon copies the pages, and itself gives up when they stand still.

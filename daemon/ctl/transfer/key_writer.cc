@@ -11,7 +11,6 @@
 namespace torc::ctl {
 namespace {
 
-constexpr size_t kKeysWrittenAtOnce = 256;
 constexpr int kRenamesMax = 4;  // of one key
 constexpr size_t kDaemonValueBytesMax = 16 << 20;
 // At a longer command a daemon closes the connection, and so gives no answer that can be skipped.

@@ -1,6 +1,7 @@
 #include "daemon/ctl/transfer/keyspace.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "daemon/ctl/cluster_status.h"
@@ -11,8 +12,9 @@
 namespace torc::ctl {
 namespace {
 
-constexpr std::string_view kScanCount = "500";
-constexpr uint32_t kDaemonDatabases = 16;
+constexpr std::string_view kScanCount = "500";  // a Redis serves nobody else meanwhile
+// Many, since they may be of sixteen databases, and are read and written by database.
+constexpr std::string_view kDaemonScanCount = "10000";
 constexpr const char* kCutOffReplica = "this Redis is a replica that is cut off from its master";
 
 bool is_cut_off(std::string_view info) {
@@ -34,6 +36,25 @@ void add_once(std::vector<std::string>& lines, std::string line) {
   if (std::ranges::count(lines, line) == 0) lines.push_back(std::move(line));
 }
 
+// A number among the keys is the database of those behind it.
+Outcome visit_by_database(Client& client, const redisReply& listed,
+                          const Keyspace::PageVisitor& visit) {
+  std::map<uint32_t, WordViews> pages;
+  uint32_t current = client.database();
+  for (const redisReply* const part : parts_of(listed)) {
+    if (part->type == REDIS_REPLY_INTEGER) {
+      current = static_cast<uint32_t>(part->integer);
+    } else {
+      pages[current].push_back(text_of(*part));
+    }
+  }
+  for (const auto& [database, keys] : pages) {
+    if (Outcome selected = client.select(database); !selected) return selected;
+    if (Outcome visited = visit(client, keys); !visited) return visited;
+  }
+  return {};
+}
+
 }  // namespace
 
 std::expected<Keyspace, std::string> Keyspace::open(Client& client,
@@ -45,20 +66,10 @@ std::expected<Keyspace, std::string> Keyspace::open(Client& client,
   keyspace.chosen_ = database;
   keyspace.strings_only_ = strings_only;
   keyspace.databases_ = {database.value_or(0)};
-  const Outcome opened = *reads_redis ? keyspace.open_redis(client) : keyspace.open_torc(client);
+  keyspace.clients_ = {&client};
+  const Outcome opened = *reads_redis ? keyspace.open_redis(client) : Outcome();
   if (!opened) return std::unexpected(opened.error());
   return keyspace;
-}
-
-// A daemon only estimates its keys, so each of its databases is scanned.
-Outcome Keyspace::open_torc(Client& client) {
-  clients_ = {&client};
-  if (chosen_) return {};
-  if (Outcome selected = client.select(kDaemonDatabases - 1); !selected) {
-    return selected.error().starts_with("ERR") ? Outcome() : selected;
-  }
-  for (uint32_t database = 1; database < kDaemonDatabases; ++database) databases_.insert(database);
-  return {};
 }
 
 Outcome Keyspace::open_redis(Client& client) {
@@ -66,7 +77,6 @@ Outcome Keyspace::open_redis(Client& client) {
   server_ = Server::kRedis;
   const auto info = client.ask({"INFO"});
   if (info && info_field(text_of(**info), "cluster_enabled") == "1") return open_masters(client);
-  clients_ = {&client};
   if (!info) {
     omissions_.gaps.push_back("other databases and masters are unknown without INFO: " +
                               info.error());
@@ -83,6 +93,7 @@ Outcome Keyspace::open_masters(Client& client) {
   auto masters = fetch_masters(client);
   if (!masters) return std::unexpected(masters.error());
   masters_ = *std::move(masters);
+  clients_.clear();
   RedisSlots served;
   for (const RedisMaster& master : masters_) {
     served |= master.slots;
@@ -135,7 +146,7 @@ Outcome Keyspace::scan(const PageVisitor& visit) {
   for (const uint32_t database : databases_) {
     for (Client* const client : clients_) {
       if (Outcome selected = client->select(database); !selected) return selected;
-      if (Outcome scanned = scan_database(*client, visit); !scanned) return scanned;
+      if (Outcome scanned = scan_at(*client, visit); !scanned) return scanned;
     }
   }
   const auto moved = moved_slots();
@@ -144,11 +155,14 @@ Outcome Keyspace::scan(const PageVisitor& visit) {
   return {};
 }
 
-Outcome Keyspace::scan_database(Client& client, const PageVisitor& visit) {
+Outcome Keyspace::scan_at(Client& client, const PageVisitor& visit) {
   // Redis and users with patterns of keys have only SCAN.
   std::string_view command = server_ == Server::kRedis ? "SCAN" : "TORC.SCAN";
   for (std::string cursor = "0";;) {
-    const auto page = only(ask_with_retries(client, {{command, cursor, "COUNT", kScanCount}}));
+    WordViews words = {command, cursor, "COUNT", command == "SCAN" ? kScanCount : kDaemonScanCount};
+    // A daemon goes through the keys of all databases to list those of one.
+    if (server_ == Server::kTorc && !chosen_) words.insert(words.end(), {"DB", "ALL"});
+    const auto page = only(ask_with_retries(client, {words}));
     if (!page && page.error().starts_with("NOPERM") && command != "SCAN") {
       command = "SCAN";
       continue;
@@ -164,11 +178,8 @@ Outcome Keyspace::scan_database(Client& client, const PageVisitor& visit) {
       return std::unexpected("the answer to SCAN is not understood");
     }
     cursor = text_of(*(*page)->element[0]);
-    WordViews keys;
-    for (const redisReply* const key : parts_of(*(*page)->element[1]))
-      keys.push_back(text_of(*key));
-    if (Outcome visited = keys.empty() ? Outcome() : visit(client, keys); !visited || cursor == "0")
-      return visited;
+    Outcome visited = visit_by_database(client, *(*page)->element[1], visit);
+    if (!visited || cursor == "0") return visited;
   }
 }
 

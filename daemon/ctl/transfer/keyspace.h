@@ -49,8 +49,8 @@ class Keyspace {
   Outcome refresh();
 
   Server server() const { return server_; }
-  const std::vector<Client*>& clients() const { return clients_; }  // one for each master
-  const std::set<uint32_t>& databases() const { return databases_; }
+  const std::vector<Client*>& clients() const { return clients_; }    // one for each master
+  const std::set<uint32_t>& databases() const { return databases_; }  // of a Redis
   uint64_t estimated_keys() const { return estimated_keys_; }
   // Of the processes of a Redis, and the replication id of a replica; a restart changes them.
   const std::set<std::string>& run_ids() const { return run_ids_; }
@@ -61,12 +61,11 @@ class Keyspace {
  private:
   Keyspace() = default;
 
-  Outcome open_torc(Client& client);
   Outcome open_redis(Client& client);
   Outcome open_masters(Client& client);
   void note_databases(std::string_view info);
   void note_info(std::string_view info);
-  Outcome scan_database(Client& client, const PageVisitor& visit);
+  Outcome scan_at(Client& client, const PageVisitor& visit);
   Outcome read_scripts(const KeySink& sink);
   // Names a master whose slots have moved; empty if there is none.
   std::expected<std::string, std::string> moved_slots();
