@@ -97,14 +97,19 @@ void render(Rendering rendering, node::Reply& reply, ReplyWriter writer) {
     case Rendering::kExisted:
       return writer.integer(existed(reply) ? 1 : 0);
     case Rendering::kScan:
+    case Rendering::kScanOfAll:
     case Rendering::kKeys: {
       const auto& scan = as<node::ScanReply>(reply);
-      if (rendering == Rendering::kScan) {
+      if (rendering != Rendering::kKeys) {
         writer.array(2);
         writer.bulk(std::to_string(scan.cursor) + (scan.after ? ":" + *scan.after : ""));
       }
-      writer.array(scan.keys.size());
-      for (const std::string& key : scan.keys) writer.bulk(storage::plain_name(key));
+      const bool names_databases = rendering == Rendering::kScanOfAll;
+      writer.array(scan.keys.size() * (names_databases ? 2 : 1));
+      for (const std::string& key : scan.keys) {
+        if (names_databases) writer.integer(storage::database_of(key));
+        writer.bulk(storage::plain_name(key));
+      }
       return;
     }
     case Rendering::kNumber:

@@ -22,6 +22,7 @@ enum class Rendering : uint8_t {
   kKept,            // TORC.SET: OK, or KEPT BY and the members that keep it for owners
   kExisted,         // TORC.DEL: 1 or 0
   kScan,            // the next cursor and the keys
+  kScanOfAll,       // likewise, each key behind the number of its database
   kKeys,            // the keys alone
   kNumber,          // DBSIZE
   kTime,            // TIME: seconds, and microseconds of the second

@@ -26,8 +26,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr size_t kReadAheadBytes = 1 << 20;
-
 // RocksDB would write its diary into the backup.
 struct NoDiary : rocksdb::Logger {
   using Logger::Logv;
@@ -117,9 +115,8 @@ class ReadOnlyEngine final : public Engine {
   using Engine::scan;
   Status scan(std::string_view begin, std::string_view end, const Visitor& visit,
               const Snapshot* /*at*/) override {
-    rocksdb::ReadOptions options;
-    options.readahead_size = kReadAheadBytes;
-    return scan_.run(options, begin, end, visit);
+    // RocksDB reads ahead as far as a scan proves long. A fixed size is paid for each partition.
+    return scan_.run(rocksdb::ReadOptions(), begin, end, visit);
   }
   std::vector<std::string> keys_in_gap(std::string_view begin, std::string_view end,
                                        size_t count) override {

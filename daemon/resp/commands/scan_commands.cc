@@ -30,6 +30,7 @@ void begin_scan(const Arguments& arguments, bool is_exhaustive, Connection& conn
     return answer_error("ERR invalid cursor", action);
   }
   bool has_type = true;
+  Rendering rendering = Rendering::kScan;
   for (size_t i = 2; i < arguments.size(); i += 2) {
     const bool has_value = i + 1 < arguments.size();
     if (has_value && equals_word(arguments[i], "COUNT")) {
@@ -45,6 +46,10 @@ void begin_scan(const Arguments& arguments, bool is_exhaustive, Connection& conn
       request.type = storage::type_named(lower_case(arguments[i + 1]));
       has_type = is_causal || request.type;
       request.wanted = is_causal ? node::ValueKind::kCausal : node::ValueKind::kPlain;
+    } else if (has_value && equals_word(arguments[i], "DB") &&
+               equals_word(arguments[i + 1], "ALL")) {
+      if (!connection.info.cluster) request.database.reset();  // that port has only database 0
+      rendering = Rendering::kScanOfAll;
     } else {
       return answer_error("ERR syntax error", action);
     }
@@ -56,7 +61,7 @@ void begin_scan(const Arguments& arguments, bool is_exhaustive, Connection& conn
     return writer.array(0);
   }
   action.kind = Action::Kind::kRequest;
-  action.rendering = Rendering::kScan;
+  action.rendering = rendering;
   action.request = std::move(request);
 }
 
