@@ -238,7 +238,8 @@ TEST_CASE("flush: a kept write from before it is not handed over") {
 TEST_CASE("flush rules: were it answered early, owners that lag would still serve the keys") {
   check_needed(Rule::kFlushIsHeld, {"TIMEOUT, old", "OK, old"}, [](WriteStory& story) {
     story.prepare("k", "old");
-    const membership::Topology& topology = story.newest_view()->topology();
+    const auto view = story.newest_view();
+    const membership::Topology& topology = view->topology();
     const std::string proposer = topology.find(membership::voters(topology).front())->name();
     const size_t reader = proposer == "n6" ? kY : kZ;
     for (const size_t i : {proposer == "n2" ? kA : kB, proposer == "n3" ? kA : kC, reader})

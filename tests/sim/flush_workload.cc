@@ -85,6 +85,7 @@ void FlushWorkload::call(size_t i, const std::vector<size_t>& keys, const Words&
 
 void FlushWorkload::flush(size_t i) {
   std::vector<Use> uses;
+  uses.reserve(kKeys);
   for (size_t key = 0; key < kKeys; ++key)
     uses.push_back({key, histories_[key].begin(cluster_.now(), command_on(key, {"DEL"}))});
   ++running_;

@@ -4,6 +4,7 @@
 #include <cassert>
 #include <utility>
 
+#include "daemon/node/epochs/join_desk.h"
 #include "daemon/node/health/availability.h"
 
 namespace torc::node {
