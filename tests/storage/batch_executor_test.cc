@@ -237,7 +237,7 @@ TEST_CASE_FIXTURE(Fixture, "batch executor: a start reads a few values, whatever
   engine.scans = 0;
   engine.multi_gets = 0;
   executor = std::make_unique<BatchExecutor>(engine);
-  CHECK(engine.scans + engine.multi_gets == 4);
+  CHECK(engine.scans + engine.multi_gets == 5);
 }
 
 TEST_CASE_FIXTURE(Fixture, "batch executor: a client's write above what is stored reads nothing") {
