@@ -20,12 +20,12 @@
 #include "daemon/node/base/partition_set.h"
 #include "daemon/node/base/purge_fence.h"
 #include "daemon/node/base/runtime.h"
+#include "daemon/node/base/throttle.h"
 #include "daemon/node/base/token_bucket.h"
 #include "daemon/node/moves/copy_rules.h"
 #include "daemon/node/moves/copy_stream.h"
 #include "daemon/node/moves/cutover.h"
 #include "daemon/node/moves/flow_rate.h"
-#include "daemon/node/moves/throttle.h"
 #include "daemon/node/time/expiry_clock.h"
 
 namespace torc::node {

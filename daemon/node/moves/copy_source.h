@@ -13,9 +13,9 @@
 #include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/disk_state.h"
 #include "daemon/node/base/runtime.h"
+#include "daemon/node/base/throttle.h"
 #include "daemon/node/base/token_bucket.h"
 #include "daemon/node/epochs/topology_keeper.h"
-#include "daemon/node/moves/throttle.h"
 #include "daemon/node/time/expiry_clock.h"
 
 namespace torc::node {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "daemon/node/base/peer.pb.h"
-#include "daemon/node/moves/throttle.h"
+#include "daemon/node/base/throttle.h"
 #include "daemon/node/time/expiry_clock.h"
 #include "membership/gossip.h"
 #include "tests/daemon/node/fake_env.h"

@@ -1,4 +1,4 @@
-#include "daemon/node/moves/throttle.h"
+#include "daemon/node/base/throttle.h"
 
 #include <algorithm>
 #include <utility>
