@@ -620,7 +620,7 @@ NodeMetrics Node::Impl::metrics() const {
   metrics.partitions_moving = is_member() ? cluster_.view->unsettled_count() : 0;
   metrics.copy_rate = copy_receiver_.bytes_per_second();
   metrics.operations_running = operations_running();
-  metrics.blocked_clients = waiters_.size();
+  metrics.blocked_clients = waiters_.blocked();
   metrics.operation_bytes = runtime_.permits.held();
   if (is_member()) repairer_.describe(metrics);
   metrics.closed_hlc = fence_.closed();

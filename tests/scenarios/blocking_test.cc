@@ -1,4 +1,5 @@
 // Stories of commands that wait for a key.
+#include <deque>
 #include <memory>
 #include <string>
 
@@ -57,6 +58,26 @@ TEST_CASE("blocking: so does a move of its key") {
     story.push("job");
     CHECK(story.in_a_second(answer) == "q job");
   } while (!story.settled());
+}
+
+TEST_CASE("blocking: a waiter whose try finds nothing is not overtaken meanwhile") {
+  for (const Words& words : {Words{"BLPOP", "q", "0"}, Words{"BLPOP", "other", "q", "0"}}) {
+    const Words keys(words.begin() + 1, words.end() - 1);
+    BlockingStory story;
+    std::deque<BlockingStory::Answer> line;
+    for (int round = 0; round < 200; ++round) {
+      while (line.size() < 3) line.push_back(story.block(WriteStory::kX, words, keys));
+      // The first wake-up is in vain, and the second comes at any moment of its try.
+      story.begin(WriteStory::kY, calls_on({"q"}, {{"RPUSH", "q", "gone"}}));
+      const auto thief = story.begin(WriteStory::kY, calls_on({"q"}, {{"LPOP", "q"}}));
+      story.run_for(std::chrono::microseconds(50 * round));
+      story.begin(WriteStory::kZ, calls_on({"q"}, {{"RPUSH", "q", "job"}}));
+      story.run_for(milliseconds(300));
+      while (!line.empty() && !line.front()->empty()) line.pop_front();
+      for (const auto& answer : line) REQUIRE_MESSAGE(answer->empty(), "round ", round);
+      REQUIRE(line.size() < 3);
+    }
+  }
 }
 
 TEST_CASE("blocking: a try that is held up pops nothing for a client that has gone") {

@@ -71,7 +71,7 @@ void Waiters::on_request(RequestId id, BlockingRequest request) {
   enter_lines(waiter);
 
   const bool is_its_turn = std::ranges::any_of(waiter.places, [](const Place& place) {
-    return place.line->blocked == 0 || place.line->tries_left > 0;
+    return place.line->asleep.empty() && place.line->awake.empty();
   });
   is_its_turn || waiter.request.line.empty() || waiter.request.reply_bytes != 0
       ? begin_try(number, waiter)
@@ -93,33 +93,44 @@ void Waiters::enter_lines(Waiter& waiter) {
   }
 }
 
+void Waiters::mark_blocked(Waiter& waiter) {
+  if (!std::exchange(waiter.is_blocked, true)) ++blocked_;
+}
+
 void Waiters::suspend(Tick number, Waiter& waiter) {
-  const bool was_blocked = std::exchange(waiter.is_blocked, true);
+  mark_blocked(waiter);
   for (const Place& place : waiter.places) {
-    place.line->blocked += was_blocked ? 0 : 1;
+    place.line->awake.erase(number);
     place.line->asleep.insert(number);
     if (!std::exchange(place.watch->second.is_told, true)) wakeups_.watch(place.watch->first);
+    dispatch_later(place.watch);
   }
-  for (const Place& place : waiter.places) dispatch(*place.line);
 }
 
 void Waiters::stand_aside(Tick number, Waiter& waiter) {
-  const bool was_blocked = std::exchange(waiter.is_blocked, false);
-  for (const Place& place : waiter.places) place.line->blocked -= was_blocked ? 1 : 0;
-  waiter.retry = runtime_.inner.at(runtime_.now.at + kPollEvery,
-                                   [this, number] { begin_try(number, waiters_.at(number)); });
+  mark_blocked(waiter);
+  for (const Place& place : waiter.places) {
+    if (place.line->awake.erase(number) > 0) wake(place.watch, 1);
+  }
 }
 
 // ---- Tries
 
 void Waiters::begin_try(Tick number, Waiter& waiter) {
   waiter.is_trying = true;
-  waiter.retry = 0;
   waiter.tried = ++tick_;
+  bool was_asleep = false;
   for (Place& place : waiter.places) {
-    place.line->asleep.erase(number);
+    if (auto asleep = place.line->asleep.extract(number)) {
+      place.line->awake.insert(std::move(asleep));
+      was_asleep = true;
+    }
     place.has_used_try = place.line->tries_left > 0;
     place.line->tries_left -= place.has_used_try ? 1 : 0;
+  }
+  if (was_asleep && !waiter.request.line.empty()) {
+    waiter.aside = runtime_.inner.at(runtime_.now.at + kPollEvery,
+                                     [this, number] { stand_aside(number, waiters_.at(number)); });
   }
   runtime_.inner.ask(try_of(waiter.request.attempt), {},
                      [this, number](Reply& reply) { on_tried(number, reply); });
@@ -128,6 +139,7 @@ void Waiters::begin_try(Tick number, Waiter& waiter) {
 void Waiters::on_tried(Tick number, Reply& reply) {
   Waiter& waiter = waiters_.at(number);
   waiter.is_trying = false;
+  runtime_.inner.cancel(std::exchange(waiter.aside, 0));
   if (const auto* const large = std::get_if<LargeReply>(&reply))
     return hand_back(number, large->bytes);
   const auto* const done = std::get_if<AtomicReply>(&reply);
@@ -136,8 +148,7 @@ void Waiters::on_tried(Tick number, Reply& reply) {
   // It may have left the element for which it was woken.
   const bool has_failed = done == nullptr || !done->outcome.steps(0).error().empty();
   for (const Place& place : waiter.places) {
-    if (place.has_used_try && (has_failed || waiter.places.size() > 1))
-      wake(place.watch->second, 1);
+    if (place.has_used_try && (has_failed || waiter.places.size() > 1)) wake(place.watch, 1);
   }
   const auto* const error = std::get_if<ErrorReply>(&reply);
   const bool only_reads = waiter.request.attempt.command.steps(0).is_read_only();
@@ -167,7 +178,11 @@ void Waiters::on_fruitless(Tick number, Waiter& waiter, const pb::AtomicOutcome*
   if (waiter.release) return release(number, *std::move(waiter.release));
   if (waiter.is_overdue) return release(number, timeout_reply(waiter.request));
   if (waiter.request.reply_bytes != 0) return hand_back(number, 0);
-  if (empty == nullptr) return stand_aside(number, waiter);
+  if (empty == nullptr) {
+    waiter.aside = runtime_.inner.at(runtime_.now.at + kPollEvery,
+                                     [this, number] { begin_try(number, waiters_.at(number)); });
+    return stand_aside(number, waiter);
+  }
   if (is_outdated && waiter.request.line.empty()) return begin_try(number, waiter);
   suspend(number, waiter);
 }
@@ -226,11 +241,12 @@ Waiters::Waiter Waiters::remove(Tick number) {
   Waiter waiter = std::move(waiters_.extract(number).mapped());
   by_connection_.erase(connection_of(waiter.id));
   runtime_.deadlines.cancel(waiter.timer);
-  runtime_.inner.cancel(waiter.retry);
+  runtime_.inner.cancel(waiter.aside);
+  blocked_ -= waiter.is_blocked ? 1 : 0;
   bytes_ -= waiter.bytes;
   for (const Place& place : waiter.places) {
     place.line->asleep.erase(number);
-    place.line->blocked -= waiter.is_blocked ? 1 : 0;
+    if (place.line->awake.erase(number) > 0) dispatch_later(place.watch);
     place.watch->second.left_at = runtime_.now.at;
     if (--place.line->waiters == 0) place.watch->second.lines.erase(waiter.request.line);
   }
@@ -242,23 +258,40 @@ Waiters::Waiter Waiters::remove(Tick number) {
 void Waiters::wake(std::string_view name, uint64_t supply) {
   for (auto at = watches_.lower_bound(name);
        at != watches_.end() && Wakeups::name_of(at->first) == name; ++at) {
-    wake(at->second, supply);
+    wake(at, supply);
   }
 }
 
-void Waiters::wake(Watch& watch, uint64_t supply) {
-  for (auto& [name, line] : watch.lines) {
+void Waiters::wake(Watches::iterator watch, uint64_t supply) {
+  for (auto& [name, line] : watch->second.lines) {
     line.woken = ++tick_;
-    line.tries_left = name.empty() ? line.asleep.size() : std::max(line.tries_left, supply);
-    dispatch(line);
+    if (!name.empty()) line.tries_left = std::max(line.tries_left, supply);
+    // Readers take nothing from each other.
+    while (name.empty() && !line.asleep.empty())
+      begin_try(*line.asleep.begin(), waiters_.at(*line.asleep.begin()));
   }
+  dispatch_later(watch);
 }
 
-void Waiters::dispatch(Line& line) {
-  while (line.tries_left > 0 && !line.asleep.empty()) {
-    const Tick first = *line.asleep.begin();
-    begin_try(first, waiters_.at(first));
+void Waiters::dispatch_later(Watches::iterator watch) {
+  if (!std::exchange(watch->second.is_due, true)) due_.push_back(watch);
+}
+
+bool Waiters::follow_up() {
+  if (wakeups_.follow_up()) return true;
+  if (due_.empty()) return false;
+  for (const Watches::iterator watch : std::exchange(due_, {})) {
+    watch->second.is_due = false;
+    for (auto& [name, line] : watch->second.lines) dispatch(line);
   }
+  return true;
+}
+
+// A try under way may find nothing, and a later one then the element that it was due.
+void Waiters::dispatch(Line& line) {
+  const Tick end = line.awake.empty() ? tick_ + 1 : *line.awake.begin();
+  while (line.tries_left > 0 && !line.asleep.empty() && *line.asleep.begin() < end)
+    begin_try(*line.asleep.begin(), waiters_.at(*line.asleep.begin()));
 }
 
 void Waiters::on_deadline(uint64_t cookie) {
@@ -273,7 +306,8 @@ void Waiters::poll_due() {
     const Watches::iterator at = polls_.front();
     polls_.pop_front();
     auto& [key, watch] = *at;
-    if (watch.lines.empty() && (!watch.is_told || now >= watch.left_at + kLinger)) {
+    if (watch.lines.empty() && !watch.is_due &&
+        (!watch.is_told || now >= watch.left_at + kLinger)) {
       if (watch.is_told) wakeups_.unwatch(key);
       bytes_ -= watch_bytes(key);
       watches_.erase(at);
@@ -298,13 +332,8 @@ void Waiters::poll(const std::string& key, Watch& watch) {
         polled.is_polling = false;
         if (std::holds_alternative<ErrorReply>(reply)) return;
         const auto* const read = std::get_if<GetReply>(&reply);  // else it is large
-        const bool is_same =
-            read != nullptr && std::exchange(polled.polled, read->version) == read->version;
-        // A try can take long for a reason that does not hold for those behind it.
-        const auto waits_for_try = [](const auto& named) {
-          return !named.second.asleep.empty() && named.second.blocked > named.second.asleep.size();
-        };
-        if (!is_same || std::ranges::any_of(polled.lines, waits_for_try)) wake(polled, 1);
+        if (read == nullptr || std::exchange(polled.polled, read->version) != read->version)
+          wake(at, 1);
       });
 }
 

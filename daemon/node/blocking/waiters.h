@@ -30,10 +30,11 @@ class Waiters final : public Part {
   // The daemon stops: all waiters, also later ones, are answered as at their timeout.
   void drain();
   // To be called after every input. False: there was nothing to do.
-  bool follow_up() { return wakeups_.follow_up(); }
+  bool follow_up();
   void on_deadline(uint64_t cookie) override;
 
-  size_t size() const { return waiters_.size(); }
+  // Without those that are still in their first try.
+  size_t blocked() const { return blocked_; }
 
  private:
   static constexpr Duration kPollEvery = std::chrono::milliseconds(850);
@@ -47,8 +48,8 @@ class Waiters final : public Part {
   // The waiters that compete for the elements of one key.
   struct Line {
     size_t waiters = 0;
-    size_t blocked = 0;  // of these: asleep, or trying again
     std::set<Tick> asleep{};
+    std::set<Tick> awake{};  // trying again; those behind them wait for the outcome
     uint64_t tries_left = 0;
     Tick woken = 0;
     Tick found_empty = 0;  // by a try that began then
@@ -57,6 +58,7 @@ class Waiters final : public Part {
     std::map<std::string, Line> lines{};  // by BlockingRequest::line
     bool is_told = false;                 // to the other members
     bool is_polling = false;
+    bool is_due = false;                       // in due_
     std::optional<storage::Version> polled{};  // none: the next poll wakes in any case
     Instant poll_at{};
     Instant left_at{};  // by the last waiter
@@ -73,7 +75,7 @@ class Waiters final : public Part {
     size_t bytes;
     std::vector<Place> places{};
     Deadlines::Handle timer = 0;
-    Deadlines::Handle retry = 0;  // while it stands aside
+    Deadlines::Handle aside = 0;  // when it stands aside, or, if it does, tries again
     Tick tried = 0;               // when its last try began
     bool is_trying = false;
     bool is_blocked = false;
@@ -83,8 +85,9 @@ class Waiters final : public Part {
   };
 
   void enter_lines(Waiter& waiter);
+  void mark_blocked(Waiter& waiter);
   void suspend(Tick number, Waiter& waiter);
-  // Its keys cannot be had, which need not hold for the others in its lines. It tries on its own.
+  // Its keys cannot be had, which need not hold for the others in its lines. It holds up none.
   void stand_aside(Tick number, Waiter& waiter);
   void begin_try(Tick number, Waiter& waiter);
   void on_tried(Tick number, Reply& reply);
@@ -96,7 +99,8 @@ class Waiters final : public Part {
   Waiter remove(Tick number);
 
   void wake(std::string_view name, uint64_t supply);
-  void wake(Watch& watch, uint64_t supply);
+  void wake(Watches::iterator watch, uint64_t supply);
+  void dispatch_later(Watches::iterator watch);
   void dispatch(Line& line);
   void poll_due();
   void poll(const std::string& key, Watch& watch);
@@ -107,7 +111,9 @@ class Waiters final : public Part {
   std::map<uint32_t, Tick> by_connection_;
   Watches watches_;
   std::deque<Watches::iterator> polls_;  // all watches, by poll_at
+  std::vector<Watches::iterator> due_;   // to be dispatched once all replies of an input are in
   Tick tick_ = 0;
+  size_t blocked_ = 0;
   size_t bytes_ = 0;
   bool is_draining_ = false;
 };

@@ -33,7 +33,6 @@ def block(daemon, *commands, database=0):
     connection = redis.Connection(port=PORTS[daemon], db=database, decode_responses=True, socket_timeout=20)
     connection.send_packed_command(connection.pack_commands([command.split() for command in commands]))
     wait_until("it blocks", lambda: blocked_at(daemon) > before)
-    time.sleep(0.05)  # for its first try
     return connection
 
 
