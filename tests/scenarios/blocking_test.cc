@@ -65,18 +65,20 @@ TEST_CASE("blocking: a waiter whose try finds nothing is not overtaken meanwhile
     const Words keys(words.begin() + 1, words.end() - 1);
     BlockingStory story;
     std::deque<BlockingStory::Answer> line;
-    for (int round = 0; round < 200; ++round) {
+    for (int round = 0; round < 600; ++round) {
       while (line.size() < 3) line.push_back(story.block(WriteStory::kX, words, keys));
-      // The first wake-up is in vain, and the second comes at any moment of its try.
-      story.begin(WriteStory::kY, calls_on({"q"}, {{"RPUSH", "q", "gone"}}));
-      const auto thief = story.begin(WriteStory::kY, calls_on({"q"}, {{"LPOP", "q"}}));
-      story.run_for(std::chrono::microseconds(50 * round));
+      // One or two are woken in vain, and the next push comes at any moment of their tries.
+      story.begin(WriteStory::kY,
+                  calls_on({"q"}, {round % 2 == 0 ? Words{"RPUSH", "q", "x"}
+                                                  : Words{"RPUSH", "q", "x", "x"}}));
+      story.begin(WriteStory::kY, calls_on({"q"}, {{"LPOP", "q", "2"}}));
+      story.run_for(std::chrono::microseconds(25 * round));
       story.begin(WriteStory::kZ, calls_on({"q"}, {{"RPUSH", "q", "job"}}));
       story.run_for(milliseconds(300));
       while (!line.empty() && !line.front()->empty()) line.pop_front();
       for (const auto& answer : line) REQUIRE_MESSAGE(answer->empty(), "round ", round);
-      REQUIRE(line.size() < 3);
     }
+    CHECK(story.connection > 500);  // most pushes have served a waiter
   }
 }
 

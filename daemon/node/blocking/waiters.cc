@@ -61,7 +61,6 @@ void Waiters::on_request(RequestId id, BlockingRequest request) {
     if (request.timeout_ms != 0)
       request.ends_at = runtime_.now.at + std::chrono::milliseconds(request.timeout_ms);
   }
-  request.attempt.withdrawal = Withdrawal::possible();
   const Tick number = request.arrival;
   assert(!by_connection_.contains(connection_of(id)));
   by_connection_[connection_of(id)] = number;
@@ -119,6 +118,7 @@ void Waiters::stand_aside(Tick number, Waiter& waiter) {
 void Waiters::begin_try(Tick number, Waiter& waiter) {
   waiter.is_trying = true;
   waiter.tried = ++tick_;
+  waiter.request.attempt.withdrawal = Withdrawal::possible();
   bool was_asleep = false;
   for (Place& place : waiter.places) {
     if (auto asleep = place.line->asleep.extract(number)) {
@@ -163,6 +163,7 @@ void Waiters::on_tried(Tick number, Reply& reply) {
 
 // `empty` is null if the keys could not be read.
 void Waiters::on_fruitless(Tick number, Waiter& waiter, const pb::AtomicOutcome* empty) {
+  const bool is_recalled = waiter.request.attempt.withdrawal.is_made() && !waiter.release;
   bool is_outdated = false;
   if (empty != nullptr) {
     waiter.has_read = true;
@@ -172,19 +173,34 @@ void Waiters::on_fruitless(Tick number, Waiter& waiter, const pb::AtomicOutcome*
       if (line.woken < waiter.tried) line.tries_left = 0;
       is_outdated |= line.woken > waiter.tried;
     }
+    if (!is_recalled && !waiter.request.line.empty()) recall_those_behind(number, waiter);
     if (!empty->retry_words().empty())
       waiter.request.attempt.command.mutable_steps(0)->set_value(empty->retry_words());
   }
   if (waiter.release) return release(number, *std::move(waiter.release));
   if (waiter.is_overdue) return release(number, timeout_reply(waiter.request));
   if (waiter.request.reply_bytes != 0) return hand_back(number, 0);
-  if (empty == nullptr) {
+  if (empty == nullptr && !is_recalled) {
     waiter.aside = runtime_.inner.at(runtime_.now.at + kPollEvery,
                                      [this, number] { begin_try(number, waiters_.at(number)); });
     return stand_aside(number, waiter);
   }
   if (is_outdated && waiter.request.line.empty()) return begin_try(number, waiter);
   suspend(number, waiter);
+}
+
+// Tries that begin together may run apart, and a push may come between them.
+void Waiters::recall_those_behind(Tick number, const Waiter& waiter) {
+  const auto was_empty = [&](const Place& place) {
+    return place.line->found_empty >= waiter.tried;
+  };
+  for (const Place& place : waiter.places) {
+    const std::set<Tick>& awake = place.line->awake;
+    for (auto behind = awake.upper_bound(number); behind != awake.end(); ++behind) {
+      const Waiter& other = waiters_.at(*behind);
+      if (std::ranges::all_of(other.places, was_empty)) other.request.attempt.withdrawal.make();
+    }
+  }
 }
 
 // ---- The end of a waiter

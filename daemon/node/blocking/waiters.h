@@ -92,6 +92,7 @@ class Waiters final : public Part {
   void begin_try(Tick number, Waiter& waiter);
   void on_tried(Tick number, Reply& reply);
   void on_fruitless(Tick number, Waiter& waiter, const pb::AtomicOutcome* empty);
+  void recall_those_behind(Tick number, const Waiter& waiter);
   void on_timeout(Tick number);
   void release(Tick number, Reply reply);
   // Its session asks again, with a permit for so many bytes, or without the one that it has.
