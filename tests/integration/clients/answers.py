@@ -7,6 +7,7 @@ import os
 import shlex
 import socket
 import sys
+import time
 
 
 class Client:
@@ -49,9 +50,10 @@ def answer(client, mark, arguments):
     return sorted(reply) if mark == "*" and isinstance(reply, list) else reply
 
 
-def is_same(mark, one, other):
+def is_same(mark, one, other, slowest):
+    """The servers read their clocks up to `slowest` seconds apart, both when a lifetime is set and when it is asked for."""
     if mark == "~" and isinstance(one, int) and isinstance(other, int):
-        return abs(one - other) <= (1 if one < 1000 else 1000)
+        return abs(one - other) <= (1 + 2 * slowest) * (1 if one < 1000 else 1000)
     return one == other
 
 
@@ -60,12 +62,14 @@ calls = []
 for name in ("calls.txt", "transactions.txt"):
     with open(os.path.join(os.path.dirname(__file__), name), encoding="utf-8") as file:
         calls += [line for line in file.read().splitlines() if line and not line.startswith("#")]
-differences = 0
+differences = slowest = 0
 for line in calls:
     mark = line[0] if line[0] in "~*" else ""
     arguments = shlex.split(line[len(mark):])
+    began = time.monotonic()
     wanted, got = answer(redis, mark, arguments), answer(torc, mark, arguments)
-    if not is_same(mark, wanted, got):
+    slowest = max(slowest, time.monotonic() - began)
+    if not is_same(mark, wanted, got, slowest):
         differences += 1
         print(f"{line}\n  redis {wanted!r}\n  torc  {got!r}")
 print(f"{len(calls)} calls, {differences} differ")

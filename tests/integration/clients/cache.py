@@ -32,25 +32,38 @@ def expect(what, got, wanted):
         raise SystemExit(f"{what}: wanted {wanted!r}, got {got!r}")
 
 
+def expect_lifetime(key, lifetime, set_after):
+    left = ask(lambda r: r.ttl(key))
+    if not lifetime - 1 - (time.monotonic() - set_after) <= left <= lifetime:
+        raise SystemExit(f"TTL: {left} of {lifetime}")
+
+
+def after_its_end(daemon, key):
+    """What GET and TTL say. A daemon's time is late by its uncertainty, which a busy machine widens."""
+    ends_ms = daemon.execute_command("PEXPIRETIME", key)
+    if ends_ms > (time.time() + 5) * 1000:
+        raise SystemExit(f"{key} ends only at {ends_ms}")
+    while (now := daemon.time())[0] * 1000 + now[1] // 1000 <= ends_ms:
+        time.sleep(0.05)
+    return daemon.get(key), daemon.ttl(key)
+
+
 end = time.monotonic() + seconds
 rounds = 0
 while time.monotonic() < end or rounds == 0:
     rounds += 1
     page, short = f"page:{rounds}", f"short:{rounds}"
+    began = time.monotonic()
     expect("SET EX", ask(lambda r: r.set(page, "<html>", ex=300)), True)
     expect("SET PX", ask(lambda r: r.set(short, "soon gone", px=300)), True)
-    left = ask(lambda r: r.ttl(page))
-    if not 295 <= left <= 300:
-        raise SystemExit(f"TTL: {left}")
+    expect_lifetime(page, 300, began)
     expect("EXPIRE", ask(lambda r: r.expire(page, 600)), True)
     expect("EXPIRE GT", ask(lambda r: r.expire(page, 10, gt=True)), False)
-    if not 595 <= ask(lambda r: r.ttl(page)) <= 600:
-        raise SystemExit("EXPIRE did not count")
+    expect_lifetime(page, 600, began)
     expect("GETEX", ask(lambda r: r.getex(page, persist=True)), "<html>")
     expect("TTL after PERSIST", ask(lambda r: r.ttl(page)), -1)
     time.sleep(0.5)
-    expect("an expired entry", ask(lambda r: r.get(short)), None)
-    expect("its TTL", ask(lambda r: r.ttl(short)), -2)
+    expect("an expired entry, and its TTL", ask(lambda r: after_its_end(r, short)), (None, -2))
     with ask(lambda r: r.pipeline(transaction=False)) as pipe:
         pipe.get(page).delete(page).exists(page)
         try:

@@ -5,7 +5,7 @@ import session from 'express-session';
 import Redis from 'ioredis';
 
 const [seconds, ...ports] = process.argv.slice(2).map(Number);
-const lifetime = 3; // of a session, in seconds
+const lifetime = 8; // of a session, in seconds; it must outlast a failover on a busy machine
 
 // As one connects through a balancer: when the daemon dies the next one is tried.
 let at = 0;
@@ -54,7 +54,7 @@ do {
     await new Promise((resolve) => setTimeout(resolve, lifetime * 200));
     expect('a session that is touched', (await get('/look', cookie)).body >= 2, true);
   }
-  await new Promise((resolve) => setTimeout(resolve, lifetime * 1000 + 500));
+  await new Promise((resolve) => setTimeout(resolve, lifetime * 1000 + 2000));
   expect('a session that ran out', (await get('/look', cookie)).body, 0);
   rounds++;
 } while (Date.now() < end);

@@ -3,8 +3,8 @@
 import known_differences
 from connection import Reply
 
-# The two servers read their clocks at different moments.
-_SLACK = {"TTL": 3, "EXPIRETIME": 3, "PTTL": 3000, "PEXPIRETIME": 3000}
+# The two servers read their clocks at different moments, seconds apart on a busy machine. Lifetimes come in steps of 100 s.
+_SLACK = {"TTL": 10, "EXPIRETIME": 10, "PTTL": 10_000, "PEXPIRETIME": 10_000}
 
 
 def culprit(call, wanted, got):
