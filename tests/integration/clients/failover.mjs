@@ -12,6 +12,8 @@ const name = `failover.mjs-${process.argv[3]}`;
 const host = 'torc.test';
 // Try all addresses of a name. Node.js does so by itself from version 20 on; Debian 12 has 18.
 net.setDefaultAutoSelectFamily(true);
+// The test needs it at n1, which a process that is held up for 250 ms would pass over.
+net.setDefaultAutoSelectFamilyAttemptTimeout(10000);
 // Without a listener, node-redis ends the process when a connection breaks.
 const logged = (client) => client.on('error', (error) => console.log(String(error)));
 // With its default, family 4, ioredis 5.4 tries only the first address of a name.

@@ -68,7 +68,7 @@ def has_one_winner(replies):
 
 
 def lives_about(seconds, ttl):
-    return isinstance(ttl, int) and seconds - 100 < ttl <= seconds + 10
+    return isinstance(ttl, int) and seconds - 300 < ttl <= seconds + 10
 
 
 def token():

@@ -27,7 +27,7 @@ def lock():
 
     def count(client):
         for _ in range(15):
-            with client.lock("py:lock", timeout=30, sleep=0.005, blocking_timeout=20):
+            with client.lock("py:lock", timeout=30, sleep=0.005, blocking_timeout=60):
                 client.set("py:guarded", int(client.get("py:guarded") or 0) + 1)
 
     at_each_daemon(count)

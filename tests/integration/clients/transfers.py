@@ -6,6 +6,7 @@ transfers.py audit PORT              fails unless the accounts hold what they we
 
 import random
 import sys
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -22,7 +23,7 @@ def call(connection, *words):
     return reply
 
 
-def work(port, stop):
+def work(port, stop, has_begun):
     """The number of transfers, and the longest wait in seconds."""
     connection, count, longest = Connection(port, 2), 0, 0
     while not stop.exists():
@@ -33,15 +34,19 @@ def work(port, stop):
         call(connection, "INCRBY", payee, amount)
         began = time.monotonic()
         call(connection, "EXEC")
+        has_begun.set()
         count, longest = count + 1, max(longest, time.monotonic() - began)
     return count, longest
 
 
 def run(stop, ports):
     call(Connection(ports[0], 2), "MSET", *(word for account in ACCOUNTS for word in (account, str(OPENING))))
-    print("open", flush=True)
+    has_begun = threading.Event()
     with ThreadPoolExecutor(2 * len(ports)) as pool:
-        counts, waits = zip(*pool.map(lambda port: work(port, stop), 2 * ports), strict=True)
+        results = pool.map(lambda port: work(port, stop, has_begun), 2 * ports)
+        if has_begun.wait(60):
+            print("under way", flush=True)
+        counts, waits = zip(*results, strict=True)
     print(f"{sum(counts)} transfers, the longest took {max(waits) * 1000:.0f} ms")
 
 
