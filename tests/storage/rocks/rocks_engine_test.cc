@@ -171,7 +171,11 @@ TEST_CASE(
   REQUIRE((*engine)->write(mutations, true).ok());
   const auto bytes = [&] {
     uintmax_t sum = 0;
-    for (const auto& entry : fs::directory_iterator(temp.data())) sum += entry.file_size();
+    for (const auto& entry : fs::directory_iterator(temp.data())) {
+      std::error_code deleted;  // since it was listed
+      const uintmax_t size = entry.file_size(deleted);
+      if (!deleted) sum += size;
+    }
     return sum;
   };
   REQUIRE(bytes() > 1'000'000);

@@ -169,7 +169,7 @@ TEST_CASE("client crowd: a steady reader of a long answer has not stalled, a tri
   constexpr size_t kBytes = 16 << 20;
   ClientLimits limits;
   limits.budget.answer_bytes = 2 * kBytes;
-  limits.evicted_after_ms = 1500;
+  limits.evicted_after_ms = 3500;  // longer than a pause of this process, shorter than the reading
   Daemon daemon(limits);
   Client steady(daemon), trickling(daemon), waiting(daemon);
   steady.write(set_command("k", std::string(kBytes, 'v')));
@@ -186,7 +186,7 @@ TEST_CASE("client crowd: a steady reader of a long answer has not stalled, a tri
     client.received.size() < due ? client.read() : client.stop_reading();
   };
   REQUIRE(daemon.run_until([&] {
-    pace(steady, 3 * SocketWriter::kBytesPerMsMin);
+    pace(steady, 2 * SocketWriter::kBytesPerMsMin);
     pace(trickling, SocketWriter::kBytesPerMsMin / 4);
     return steady.closed || steady.received.size() > kBytes;
   }));

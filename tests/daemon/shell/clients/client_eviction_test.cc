@@ -57,8 +57,8 @@ TEST_CASE(
   REQUIRE(daemon.run_until([&] { return daemon.waiting() == 2; }));
   Client small(daemon);
   small.write("PING\r\n");
+  CHECK(daemon.run_until([&] { return small.received == "+PONG\r\n"; }));
   run_for(daemon, std::chrono::seconds(1));
-  CHECK(small.received == "+PONG\r\n");
   CHECK(daemon.waiting() == 2);
   CHECK(daemon.server->stats().held_bytes < 9 * kMib);
   daemon.answering = true;

@@ -36,6 +36,7 @@ TEST_CASE("subscribers: one copy of a message serves all, however long they paus
   }
   const std::string payload(8 * kMib, 'm');
   daemon.publish(payload);
+  REQUIRE(daemon.run_until([&] { return daemon.server->stats().held_bytes >= 8 * kMib; }));
   run_for(daemon, std::chrono::seconds(2));
   REQUIRE(daemon.server->stats().connected == clients.size());
   CHECK(daemon.server->stats().held_bytes >= 8 * kMib);
