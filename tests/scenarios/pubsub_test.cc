@@ -99,6 +99,22 @@ TEST_CASE("pubsub: a restart of either side loses nothing that is published afte
   CHECK(story.received[1] == Words{"from a new publisher", "to a new subscriber"});
 }
 
+TEST_CASE("pubsub: SUBSCRIBE waits for a member that has yet to hear of the restart") {
+  PubsubStory story;
+  story.crash(1);
+  story.run_for(seconds(30));
+  const Instant hears_at = story.now() + milliseconds(600);
+  story.node(0).set_sieve([&](const pb::Envelope& message) {
+    return story.now() < hears_at && (message.has_gossip() || message.has_push_pull());
+  });
+  story.start(1);
+  story.run_for(milliseconds(300));
+  story.subscribe(1);
+  CHECK(story.publish(0, "news") == 1);
+  story.run_for(milliseconds(50));
+  CHECK(story.received[1] == Words{"news"});
+}
+
 TEST_CASE("pubsub: a daemon that has restarted counts the subscribers of others") {
   PubsubStory story;
   story.subscribe(1);

@@ -77,6 +77,8 @@ void Interests::on_unknown_at(NodeId member) {
 }
 
 void Interests::on_interests(const pb::Envelope& message) {
+  // Nothing is published to it until gossip tells that it is back. It sends them again.
+  if (!cluster_.may_live({message.from()})) return;
   const pb::Interests& interests = message.interests();
   Copy& copy = copies_[{message.from()}];
   if (copy.of.is_replaced_by(interests.start(), message))
