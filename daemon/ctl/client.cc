@@ -15,7 +15,8 @@
 namespace torc::ctl {
 namespace {
 
-constexpr int kConnectTimeoutS = 1;
+// A busy daemon can be held up for a second or two, and a lost SYN is sent again after one.
+constexpr int kConnectTimeoutS = 3;
 // From the first bytes of an answer to its last. The largest ones have some ten megabytes.
 constexpr std::chrono::seconds kWholeAnswerMax(60);
 // Commands that are sent together: a daemon's batch. One more is under way while it runs that, and

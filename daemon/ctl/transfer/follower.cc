@@ -95,7 +95,6 @@ class Follower {
         !deleted)
       return deleted;
     failures_ = 0;
-    print_notice("copied " + counted(copied_, "key") + "; following the changes until Ctrl-C");
     return copy_changes(*source);
   }
 
@@ -157,6 +156,7 @@ class Follower {
 
   Outcome copy_changes(Keyspace& source) {
     StopSignals signals;
+    print_notice("copied " + counted(copied_, "key") + "; following the changes until Ctrl-C");
     while (true) {
       const bool is_last_round = is_stopping_;
       for (Master& master : masters_) {
