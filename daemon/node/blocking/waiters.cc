@@ -70,7 +70,7 @@ void Waiters::on_request(RequestId id, BlockingRequest request) {
   enter_lines(waiter);
 
   const bool is_its_turn = std::ranges::any_of(waiter.places, [](const Place& place) {
-    return place.line->asleep.empty() && place.line->awake.empty();
+    return place.line->asleep.empty() && (place.line->awake.empty() || place.line->tries_left > 0);
   });
   is_its_turn || waiter.request.line.empty() || waiter.request.reply_bytes != 0
       ? begin_try(number, waiter)
