@@ -2,6 +2,7 @@
 #include <deque>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "tests/scenarios/write_story.h"
 
@@ -80,6 +81,27 @@ TEST_CASE("blocking: a waiter whose try finds nothing is not overtaken meanwhile
     }
     CHECK(story.connection > 500);  // most pushes have served a waiter
   }
+}
+
+TEST_CASE("blocking: nor does a newcomer overtake it") {
+  BlockingStory story;
+  const auto first = story.pop(WriteStory::kX);
+  // It is woken in vain, and learns that only after the next push.
+  std::vector<pb::Envelope> late;
+  story.node(WriteStory::kX).set_sieve([&](const pb::Envelope& message) {
+    if (message.has_batch_reply()) late.push_back(message);
+    return message.has_batch_reply();
+  });
+  story.begin(WriteStory::kY, calls_on({"q"}, {{"RPUSH", "q", "x"}}));
+  story.run(WriteStory::kY, calls_on({"q"}, {{"LPOP", "q"}}));
+  story.run_for(milliseconds(20));
+  story.push("job");
+  story.run_for(milliseconds(10));
+  const auto second = story.pop(WriteStory::kX);
+  story.node(WriteStory::kX).set_sieve({});
+  for (const pb::Envelope& message : late) story.node(WriteStory::kX).hand_over(message);
+  CHECK(story.in_a_second(first) == "q job");
+  CHECK(second->empty());
 }
 
 TEST_CASE("blocking: a try that is held up pops nothing for a client that has gone") {

@@ -70,7 +70,8 @@ void Waiters::on_request(RequestId id, BlockingRequest request) {
   enter_lines(waiter);
 
   const bool is_its_turn = std::ranges::any_of(waiter.places, [](const Place& place) {
-    return place.line->asleep.empty() && (place.line->awake.empty() || place.line->tries_left > 0);
+    const Line& line = *place.line;
+    return line.asleep.empty() && (line.awake.empty() || line.tries_left > line.awake.size());
   });
   is_its_turn || waiter.request.line.empty() || waiter.request.reply_bytes != 0
       ? begin_try(number, waiter)
@@ -121,11 +122,13 @@ void Waiters::begin_try(Tick number, Waiter& waiter) {
   waiter.request.attempt.withdrawal = Withdrawal::possible();
   bool was_asleep = false;
   for (Place& place : waiter.places) {
-    if (auto asleep = place.line->asleep.extract(number)) {
+    auto asleep = place.line->asleep.extract(number);
+    // One from outside the line takes no try from those in it.
+    place.has_used_try = place.line->tries_left > 0 && (asleep || place.line->asleep.empty());
+    if (asleep) {
       place.line->awake.insert(std::move(asleep));
       was_asleep = true;
     }
-    place.has_used_try = place.line->tries_left > 0;
     place.line->tries_left -= place.has_used_try ? 1 : 0;
   }
   if (was_asleep && !waiter.request.line.empty()) {
@@ -194,12 +197,12 @@ void Waiters::recall_those_behind(Tick number, const Waiter& waiter) {
   const auto was_empty = [&](const Place& place) {
     return place.line->found_empty >= waiter.tried;
   };
-  for (const Place& place : waiter.places) {
-    const std::set<Tick>& awake = place.line->awake;
-    for (auto behind = awake.upper_bound(number); behind != awake.end(); ++behind) {
-      const Waiter& other = waiters_.at(*behind);
-      if (std::ranges::all_of(other.places, was_empty)) other.request.attempt.withdrawal.make();
-    }
+  // Those with the same keys are in each of its lines, so the shortest will do.
+  const auto length = [](const Place& place) { return place.line->awake.size(); };
+  const std::set<Tick>& awake = std::ranges::min_element(waiter.places, {}, length)->line->awake;
+  for (auto behind = awake.upper_bound(number); behind != awake.end(); ++behind) {
+    const Waiter& other = waiters_.at(*behind);
+    if (std::ranges::all_of(other.places, was_empty)) other.request.attempt.withdrawal.make();
   }
 }
 
