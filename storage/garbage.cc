@@ -1,11 +1,20 @@
 #include "storage/garbage.h"
 
+#include <algorithm>
+
+#include "storage/causal.h"
 #include "storage/reconcile.h"
 
 namespace torc::storage {
 
+bool logs_a_value(const RecordView& record) {
+  return !record.causal.empty() &&
+         std::ranges::any_of(log_of(record.causal).updates,
+                             [](const Update& update) { return update.value.has_value(); });
+}
+
 bool is_garbage(const RecordView& record, const PurgeMark& mark) {
-  if (newest_hlc(record) > mark.hlc) return false;
+  if (newest_hlc(record) > mark.hlc || logs_a_value(record)) return false;
   if (!is_key(record)) return record.lock.empty();
   return record.expires_at() != 0 && record.expires_at() <= mark.expired_ms;
 }

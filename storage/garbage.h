@@ -23,6 +23,10 @@ struct PurgeMark {
   auto operator<=>(const PurgeMark&) const = default;
 };
 
+// Such a record is no garbage. An owner that purges later than the others would join this log with
+// their next record, which does not know that the value was replaced. The sweeper takes it out.
+bool logs_a_value(const RecordView& record);
+
 bool is_garbage(const RecordView& record, const PurgeMark& mark);
 // The same of an encoded record; false if it is malformed.
 bool is_swept(std::string_view encoded, const PurgeMark& mark);

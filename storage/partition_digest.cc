@@ -43,7 +43,8 @@ void PartitionDigest::add(uint32_t position, std::string_view engine_key, std::s
   if (!record.is_live(now_ms)) dead_bytes += engine_key.size() + encoded.size();
   if (can_shed(record, now_ms)) expired_bytes += record.value.size();
   const std::string_view key = engine_key.substr(std::min(kDataPrefixBytes, engine_key.size()));
-  if (!record.lock.empty() || (!record.tombstone && is_decision_key(key))) {
+  if (!record.lock.empty() || (!record.tombstone && is_decision_key(key)) ||
+      (logs_a_value(record) && !record.is_live(now_ms))) {
     note_leftover(leftovers, std::string(key), record.version.hlc);
   } else if (!record.tombstone && is_page_key(key)) {
     note_leftover(leftovers, page_key(generation_of_page(key), 0), record.version.hlc);

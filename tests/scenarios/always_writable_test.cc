@@ -132,6 +132,29 @@ TEST_CASE("always writable: no member keeps a write that a majority has stored")
   }
 }
 
+TEST_CASE("always writable: an owner that purges late brings no deleted value back") {
+  for (const bool expires : {false, true}) {
+    CartStory story;
+    const uint32_t partition = story.owners().partition;
+    const std::string engine_key = storage::data_key(partition, "cart");
+    const auto holds = [&](size_t i) { return story.node(i).disk().read(engine_key).has_value(); };
+    CHECK(story.write(0, node::Level::kOne, "old") == "OK");
+    story.run_for(seconds(1));
+    story.call(1, expires ? node::Request(pexpire_request("cart", 1000)) : delete_request("cart"));
+    // The first owner orders the purge.
+    const size_t late = std::stoul(story.owners().owners.back().name.substr(1)) - 1;
+    const size_t other = (late + 1) % 3;
+    story.node(late).set_sieve([&](const pb::Envelope& message) {
+      return message.has_purge_request() && message.purge_request().partition() == partition;
+    });
+    REQUIRE(story.run_until([&] { return !holds(other) && !holds((late + 2) % 3); }, seconds(90)));
+    REQUIRE(holds(late));
+    story.isolate(late);
+    CHECK(story.setv(other, "cart", "new") == "OK");
+    CHECK(story.after_healing() == Values{"new"});
+  }
+}
+
 TEST_CASE("always writable: the log is trimmed, but not while an owner is away") {
   CartStory story;
   story.isolate(0);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "daemon/node/base/text.h"
+#include "storage/causal.h"
 #include "tests/sim/entries.h"
 
 namespace torc::sim {
@@ -13,9 +14,23 @@ std::string describe_hlc(uint64_t hlc) {
   return std::to_string((hlc >> 16) % 10'000'000) + "." + std::to_string(hlc & 0xffff);
 }
 
+std::string describe_causal(std::string_view encoded) {
+  const auto causal = storage::CausalValue::parse(encoded);
+  if (!causal) return " malformed";
+  std::string text = " siblings";
+  for (const auto& sibling : causal->siblings) text += " " + node::printable(sibling.value, 24);
+  text += ", horizon " + describe_hlc(causal->horizon) + ", log";
+  for (const storage::Update& update : causal->log.updates)
+    text +=
+        " " + node::printable(update.value.value_or("-"), 24) + "@" + describe_hlc(update.dot.hlc);
+  return text;
+}
+
 std::string describe_record(std::string_view encoded) {
   const auto record = storage::RecordView::parse(encoded);
   if (!record || !record->version) return "";
+  if (!record->causal.empty() && record->tombstone)
+    return " " + describe_hlc(record->version.hlc) + describe_causal(record->causal);
   return " " + describe_hlc(record->version.hlc) +
          (record->tombstone ? " deleted" : " '" + node::printable(record->value, 24) + "'") +
          (record->expiry_ms != 0 ? " until " + std::to_string(record->expiry_ms % 10'000'000)

@@ -221,7 +221,7 @@ class Run {
       difference = compare_copies(cluster_, keys, true);
       if (difference.empty()) difference = compare_copies(cluster_, transactions_.keys(), false);
       if (difference.empty()) difference = find_leftover(cluster_);
-      if (difference.empty()) difference = compare_copies(cluster_, causal_.keys(), false);
+      if (difference.empty()) difference = compare_copies(cluster_, causal_.keys(), true);
       for (size_t i = 0; i < cluster_.size() && !causal_.keys().empty(); ++i) {
         if (cluster_.node(i).running() && cluster_.node(i).metrics().hints > 0)
           difference = "n" + std::to_string(i + 1) + " still keeps writes";
@@ -243,14 +243,20 @@ class Run {
 
   // Whatever a node went through, it coordinates writes again.
   void write_everywhere() {
-    const WorkloadFigures before = workload_.figures();
     for (size_t i = 0; i < cluster_.size(); ++i) {
       if (!cluster_.verdict().clean()) return;
       if (cluster_.is_gone(i)) continue;
+      const WorkloadFigures before = workload_.figures();
+      const Instant began = cluster_.now();
       workload_.put(i, "last" + std::to_string(i));
       drain("the last writes are not answered");
+      // Only here can the purge age be below the time of a request. One that is older cannot tell
+      // whether it was stored, deleted and purged.
+      const Duration took = cluster_.now() - began;
+      const bool may_be_purged = took > shape_.cluster.repair.purge_age && took < seconds(1);
+      if (may_be_purged && workload_.figures().timeouts != before.timeouts) continue;
+      check_all_served(before, "a healed cluster refuses a write");
     }
-    check_all_served(before, "a healed cluster refuses a write");
   }
 
   // Every node must know every key's newest version, and must be able to say so now.

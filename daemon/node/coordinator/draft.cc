@@ -8,6 +8,7 @@
 #include "daemon/node/coordinator/causal_write.h"
 #include "daemon/node/time/expiry_clock.h"
 #include "daemon/node/values/steps.h"
+#include "storage/garbage.h"
 #include "storage/hlc.h"
 #include "storage/intent.h"
 
@@ -90,7 +91,10 @@ Outcome Draft::run(const Command& command) {
   if (command.as<GetRequest>() != nullptr) {
     is_fenced_ |= command.settling == Command::Settling::kFence;
     must_store_ |= is_fenced_;
-    if (command.settling != Command::Settling::kNone) checkpoint();
+    if (command.settling != Command::Settling::kNone) {
+      checkpoint();
+      apply_dead_log();
+    }
     return get(command);
   }
   if (command.as<HealRequest>() != nullptr) {
@@ -371,6 +375,13 @@ void Draft::replace_siblings(std::string_view siblings) {
       causal.write({}, storage::dot_of(facts_.ballot, dots_++, false), std::move(sibling.value));
   }
   set_causal(std::move(causal));
+}
+
+// Its values go when a majority holds this record; only then can the key be purged.
+void Draft::apply_dead_log() {
+  if (is_causal_ || !storage::logs_a_value(base_.view())) return;
+  set_causal(take_causal());
+  must_store_ = true;
 }
 
 // The log is trimmed up to there by the next write that finds this record with a majority.

@@ -45,6 +45,7 @@ class Draft {
   void set_causal(storage::CausalValue value);
   // Of all that the key holds. `siblings` is an encoded CausalValue, of this key or another.
   void replace_siblings(std::string_view siblings);
+  void apply_dead_log();
   void raise_horizon();
   void need_time_for(uint64_t expiry_ms);
   void note_write(bool has_changed, uint64_t made);

@@ -1,6 +1,7 @@
 // Sweeper: finishes what coordinators have left in the partitions whose first living owner this
-// daemon is: intents, decisions, and the pages of collections that are gone. It learns of them from
-// the digests that are read anyway. Driven by its timer.
+// daemon is: intents, decisions, the pages of collections that are gone, and the values in the log
+// of a deleted causal key. It learns of them from the digests that are read anyway. Driven by its
+// timer.
 #pragma once
 
 #include <cstdint>
