@@ -226,5 +226,22 @@ TEST_CASE("races: a command that runs out of time does not take later ones with 
   CHECK(story.finish(kX, second) == "2");
 }
 
+TEST_CASE("races: a read that goes on behind later writes keeps its deadline") {
+  constexpr size_t kX = WriteStory::kX;
+  WriteStory story;
+  story.leave_with(WriteStory::kA, WriteStory::kY, incr_request("k"));
+  story.crash(WriteStory::kC);
+  story.hold_all(kX, {WriteStory::kA, WriteStory::kB});
+  const auto read = story.begin(kX, node::GetRequest{"k", {}});
+  story.run_for(Cluster::kRequestTimeout - milliseconds(100));
+  story.let_pass(kX);
+  story.hold_stores(kX, {WriteStory::kA, WriteStory::kB});
+  story.begin(kX, incr_request("k"));
+  story.run_for(milliseconds(90));
+  CHECK(read->empty());
+  story.run_for(milliseconds(20));
+  CHECK(refused(*read));
+}
+
 }  // namespace
 }  // namespace torc::sim::race_test

@@ -287,6 +287,23 @@ TEST_CASE("transactions: one that comes while another waits for their key joins 
   CHECK(*second == "2 1");
 }
 
+TEST_CASE("transactions: one that joins a later one keeps its deadline") {
+  WriteStory story;
+  story.cut_short(WriteStory::kY, TransactionStory::set_both("1"),
+                  [](size_t, const Entry& entry) { return storage::is_decision_key(entry.key); });
+  const Instant began = story.now();
+  // Its look meets the intents while the other waits for the keys. Nothing is ever stored.
+  story.hold_if(WriteStory::kX, [&](size_t, const Entry& entry) {
+    if (entry.head.verb == node::Verb::kRead) return story.now() < began + seconds(2);
+    return entry.head.verb == node::Verb::kIntend || story.now() < began + seconds(3);
+  });
+  const auto older = story.begin(WriteStory::kX, calls_on({"a", "b"}, {{"MGET", "a", "b"}}));
+  story.run_for(milliseconds(1500));
+  story.begin(WriteStory::kX, TransactionStory::set_both("2"));
+  story.run_for(Cluster::kRequestTimeout - milliseconds(1400));
+  CHECK(refused(*older));
+}
+
 TEST_CASE("transactions: those behind one that needs room for its reply are returned") {
   WriteStory story;
   story.prepare("b", std::string(100, 'b'));

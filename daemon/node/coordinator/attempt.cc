@@ -24,7 +24,10 @@ void Attempt::enqueue(Command&& command) {
 void Attempt::add(Command&& command, Mode mode) {
   assert(is_idle() || (mode == Mode::kWrite && mode_ == mode));
   enqueue(std::move(command));
-  if (!is_idle()) return;
+  if (!is_idle()) {
+    wake_at_ = std::min(wake_at_, commands_.back().deadline);
+    return;
+  }
   mode_ = mode;
   begin();
 }
@@ -463,9 +466,12 @@ ErrorReply Attempt::overdue_error(const Command& command) const {
 
 void Attempt::wake_after(Duration delay) {
   wake_at_ = now() + delay;
-  const auto open = std::ranges::find(commands_, false, &Command::is_answered);
-  if (open != commands_.end() && open->deadline > now())
-    wake_at_ = std::min(wake_at_, open->deadline);
+  // A read that goes on as a write can be older than those before it.
+  for (size_t i = 0; i < commands_.size(); ++i) {
+    if (commands_[i].is_answered) continue;
+    const Instant extended = i < taken_ ? extended_until_ : Instant();
+    wake_at_ = std::min(wake_at_, std::max(commands_[i].deadline, extended));
+  }
 }
 
 Duration Attempt::usual(Duration Link::* limit, ReplicaSet owners) const {

@@ -242,6 +242,10 @@ void Transaction::join(Client client) {
   end_.is_shared |= client.request->keys.size() != parts_.size();
   for (const TransactionRequest::Key& key : client.request->keys)
     lacks_keys_ |= !std::ranges::binary_search(parts_, std::string_view(key.name), {}, &Part::key);
+  // One that has looked without locks first can be older than these.
+  const Instant earliest = std::ranges::min(clients_, {}, &Client::deadline).deadline;
+  deadline_ -= earliest - std::min(earliest, client.deadline);
+  locking_until_ = std::min(locking_until_, deadline_ - kCommitTimeMin);
   run_->requests.push_back(client.request);
   clients_.push_back(std::move(client));
 }
