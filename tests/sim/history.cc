@@ -72,18 +72,21 @@ void History::read(OperationId id, storage::Version version, uint64_t changed,
   assert(is_get(id));
   Key& key = *operations_[id].key;
   const Progress& floor = operations_[id].floor;
+  // A weak put takes no promise, so another write can have its HLC, and count as just before it.
+  const auto writer = value ? writers_.find(std::string(*value)) : writers_.end();
+  const bool is_tied = writer != writers_.end() && operations_[writer->second].is_weak &&
+                       version.hlc == floor.version.hlc && version != floor.version;
   // Without a version it may have been purged.
-  if ((version || value) && version < floor.version) {
+  if ((version || value) && version < floor.version && !is_tied) {
     return fail(describe(id) + " ended with " + to_string(version) + ", but " +
                 to_string(floor.version) + " was known before it began");
   }
   if (value) {
-    if (changed < floor.fresh_from)
+    if (changed < floor.fresh_from && !is_tied)
       return fail(describe(id) + " found a value that was gone before it began");
     check_value(id, version, *value);
     if (!violation_.empty()) return;
-    if (!operations_[writers_.at(std::string(*value))].is_weak)
-      key.seen.value = std::max(key.seen.value, changed);
+    if (!operations_[writer->second].is_weak) key.seen.value = std::max(key.seen.value, changed);
   } else if (key.open_ends == 0 && key.last_end < floor.value) {
     return fail(describe(id) + " found nothing where a value had been put to stay");
   }

@@ -127,10 +127,16 @@ void QueueWorkload::check_wakeups(const std::vector<size_t>& members, const std:
     pop(i, {queue}, 120'000);
   }
   cluster_.run_for(random_.between(Duration(0), std::chrono::seconds(2)));
-  push(producer, queue, members.size());
-  if (!finish(limit) || taken_.size() + unknown_pops_ != before + members.size())
+  const size_t accepted = accepted_.size();
+  // A push that outlasts the short purge age of the simulator ends unknown.
+  for (int pushes = 0; pushes < 3 && accepted_.size() == accepted; ++pushes) {
+    push(producer, queue, members.size());
+    finish(limit);
+  }
+  if (running_ != 0 || taken_.size() + unknown_pops_ != before + members.size())
     cluster_.verdict().fail(Outcome::kStuck, "a worker sleeps beside a job in " + queue);
   for (const size_t i : members) cluster_.node(i).set_sieve({});
+  if (cluster_.verdict().clean()) take_leftovers(producer, queue);
 }
 
 void QueueWorkload::check() {
