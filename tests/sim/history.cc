@@ -75,7 +75,7 @@ void History::read(OperationId id, storage::Version version, uint64_t changed,
   // A weak put takes no promise, so another write can have its HLC, and count as just before it.
   const auto writer = value ? writers_.find(std::string(*value)) : writers_.end();
   const bool is_tied = writer != writers_.end() && operations_[writer->second].is_weak &&
-                       version.hlc == floor.version.hlc && version != floor.version;
+                       version.hlc == floor.version.hlc;
   // Without a version it may have been purged.
   if ((version || value) && version < floor.version && !is_tied) {
     return fail(describe(id) + " ended with " + to_string(version) + ", but " +
