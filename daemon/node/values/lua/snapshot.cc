@@ -34,7 +34,7 @@ lua_State* Snapshot::open(lua_Alloc allocate, void* owner, const Image& image) {
   assert(!is_open_);
   is_open_ = true;
   const Image& opened = image.empty() ? image_ : image;
-  std::ranges::copy(opened, arena_.begin());
+  std::memcpy(arena_.data(), opened.data(), opened.size());  // ranges::copy goes byte by byte
   used_ = opened.size();
   lua_setallocf(state_, allocate, owner);
   return state_;
