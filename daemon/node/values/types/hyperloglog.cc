@@ -225,8 +225,17 @@ bool merge_into(Registers& registers, std::string_view counter, uint64_t& work) 
   assert(is_counter(counter));
   work += counter.size();
   if (is_dense(counter)) {
-    for (size_t index = 0; index < kRegisters; ++index)
-      registers[index] = std::max(registers[index], dense_rank(counter, index));
+    // Three bytes hold four registers.
+    const char* bytes = counter.data() + kHeaderBytes;
+    for (size_t first = 0; first < kRegisters; first += 4, bytes += 3) {
+      const auto byte = [bytes](size_t at) { return unsigned{static_cast<uint8_t>(bytes[at])}; };
+      const unsigned four = byte(0) | byte(1) << 8 | byte(2) << 16;
+#pragma GCC unroll 4
+      for (size_t i = 0; i < 4; ++i) {
+        uint8_t& rank = registers[first + i];
+        rank = std::max<uint8_t>(rank, four >> kRegisterBits * i & 0x3f);
+      }
+    }
     return true;
   }
   size_t first = 0;
