@@ -22,7 +22,7 @@ endfunction()
 # The simulator: whole clusters of Node under one virtual clock.
 file(GLOB sim_sources CONFIGURE_DEPENDS sim/*.cc)
 list(FILTER sim_sources EXCLUDE REGEX "_(main|test)\\.cc$")
-torc_library(torc_simulator SOURCES ${sim_sources} LINK torc_node)
+torc_library(torc_simulator SOURCES ${sim_sources} LINK torc_resp)
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/sim/sim_main.cc)
   add_executable(torc_sim sim/sim_main.cc)
   target_link_libraries(torc_sim PRIVATE torc_flags torc_simulator CLI11::CLI11)
