@@ -1,5 +1,5 @@
 # A project of its own that uses torc's libraries; README.md says how to build it.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(failover LANGUAGES CXX)
 
 set(TORC_GIT_URL "" CACHE STRING "Fetch torc from there, instead of using an installed one")

@@ -134,7 +134,7 @@ class HashRing {
     snapshot_.swap(next);  // the old ring is freed without the lock
   }
 
-  // Not std::atomic<shared_ptr>: in GCC 12 its load() releases its lock without ordering the read
+  // Not std::atomic<shared_ptr>: libstdc++'s load() releases its lock without ordering the read
   // before the next store. The free atomic functions are deprecated.
   mutable std::mutex mutex_;
   Snapshot snapshot_;

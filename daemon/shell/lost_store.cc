@@ -324,7 +324,7 @@ void LostStore::set_place_soon(const pb::Place& place) {
   }
   const std::string bytes = encode(place);
   if (place.name().empty() || bytes == written_) return;
-  // If no thread can be started, the next call does it. GCC 12 would move the arguments twice then.
+  // If no thread can be started, the next call does it.
   writing_ = std::async(std::launch::async | std::launch::deferred, write_place, dir_, bytes);
 }
 

@@ -1,8 +1,8 @@
-// hot_path SET|GET|INCR|SETNX|HSET|MSET|MGET DIR: three daemons in one thread, without sockets and clocks,
-// that serve one client with 16 requests in flight, or with one on 16 keys, which counts as 16.
-// Does the same work in every run, so that
-// valgrind can count its instructions: those below measured(), which prints how many requests it
-// has served. tests/integration/hot_path_test compares them with limits.
+// hot_path SET|GET|INCR|SETNX|HSET|MSET|MGET DIR: three daemons in one thread, without sockets and
+// clocks, that serve one client with 16 requests in flight, or with one on 16 keys, which counts
+// as 16. Does the same work in every run, so that valgrind can count its instructions: those below
+// measured(), which prints how many requests it has served. tests/integration/hot_path_test
+// compares them with limits.
 #include <algorithm>
 #include <array>
 #include <chrono>
@@ -268,7 +268,8 @@ std::vector<Pass> passes_of(std::string_view mode) {
   }
   if (mode == "MGET") {
     const std::string values = pass_of("GET", {}, bulk(value)).answers;
-    const Pass mget = pass_of_several("MGET", {}, "*" + std::to_string(kPipeline) + "\r\n" + values);
+    const Pass mget =
+        pass_of_several("MGET", {}, "*" + std::to_string(kPipeline) + "\r\n" + values);
     return {set, mget, mget};
   }
   if (mode == "INCR") return {pass_of("INCR", {}, ":1\r\n"), pass_of("INCR", {}, ":2\r\n")};

@@ -158,12 +158,11 @@ bool FrameWriter::append(const pb::Envelope& message, uint64_t cluster_id) {
     cluster_id_ = cluster_id;
     end += kFrameHeaderBytes;  // filled in by finish()
   }
-  // GCC 12.2 hands the grown capacity, not the wanted size, to the operation.
-  out_.resize_and_overwrite(grown, [&](char* bytes, size_t) {
+  out_.resize_and_overwrite(grown, [&](char* bytes, size_t size) {
     auto* at = reinterpret_cast<uint8_t*>(bytes) + end;
     at = CodedOutputStream::WriteVarint32ToArray(static_cast<uint32_t>(message_bytes), at);
     static_cast<void>(message.SerializeWithCachedSizesToArray(at));
-    return grown;
+    return size;
   });
   return true;
 }

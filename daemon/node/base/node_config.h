@@ -100,7 +100,7 @@ struct NodeConfig {
   size_t replica_bytes_max = 256 << 20;
   size_t page_cache_bytes = 64 << 20;  // of large collections, at their coordinator
   storage::TreeLimits tree;            // smaller only in tests
-  size_t promise_slots = 1 << 15;  // keys whose promises are remembered; fewer in the simulator
+  size_t promise_slots = 1 << 15;      // keys whose promises are remembered; fewer in the simulator
   // What counts as large; less only in the simulator. Of such a record one replica sends all, and
   // the others what it takes to compare.
   size_t summary_bytes_min = kSmallBytesMax;

@@ -270,8 +270,8 @@ Scanner::Next Scanner::end_batch(Call& call) {
   if (!call.wants_all) return finish(call, ScanReply{call.cursor, std::move(call.keys)});
   return finish(call,
                 ErrorReply{ErrorReply::kError,
-                           enough ? "KEYS looks at no more than " + std::to_string(kKeysMax) +
-                                        " keys, and there are more: use SCAN"
+                           enough    ? "KEYS looks at no more than " + std::to_string(kKeysMax) +
+                                           " keys, and there are more: use SCAN"
                            : is_full ? "the keys that KEYS finds here have more than " +
                                            std::to_string(kFoundBytesMax >> 20) + " MiB: use SCAN"
                                      : kTooSlowWords});
