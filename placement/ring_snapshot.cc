@@ -15,7 +15,7 @@ void append_little_endian(std::string& out, uint64_t value, size_t bytes) {
   for (size_t i = 0; i < bytes; ++i) out.push_back(static_cast<char>(value >> (8 * i)));
 }
 
-std::unexpected<std::string> refuse(std::string why) {
+std::unexpected<std::string> malformed(std::string why) {
   return std::unexpected("ring: " + std::move(why));
 }
 
@@ -98,32 +98,32 @@ std::string RingSnapshot::encode() const {
 std::expected<RingSnapshot, std::string> RingSnapshot::decode(std::string_view bytes) {
   pb::Ring ring;
   if (!ring.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
-    return refuse("not a Ring message");
+    return malformed("not a Ring message");
   }
   const uint32_t partitions = ring.partitions();
   const uint32_t replication = ring.replication();
   if (!std::has_single_bit(partitions) || partitions > kPartitionsMax) {
-    return refuse(std::to_string(partitions) + " partitions");
+    return malformed(std::to_string(partitions) + " partitions");
   }
   if (replication < 1 || replication > kReplicationMax) {
-    return refuse("replication " + std::to_string(replication));
+    return malformed("replication " + std::to_string(replication));
   }
   const size_t member_count = static_cast<size_t>(ring.members_size());
-  if (member_count > kMembersMax) return refuse(std::to_string(member_count) + " members");
+  if (member_count > kMembersMax) return malformed(std::to_string(member_count) + " members");
   std::vector<std::string> members(ring.members().begin(), ring.members().end());
   for (size_t m = 0; m < member_count; ++m) {
-    if (members[m].empty()) return refuse("a member without a name");
+    if (members[m].empty()) return malformed("a member without a name");
     if (m > 0 && members[m - 1] >= members[m]) {
-      return refuse("members out of order at '" + members[m] + "'");
+      return malformed("members out of order at '" + members[m] + "'");
     }
   }
   if (static_cast<size_t>(ring.owners_size()) != size_t{partitions} * replication) {
-    return refuse(std::to_string(ring.owners_size()) + " owners for " + std::to_string(partitions) +
-                  " x " + std::to_string(replication));
+    return malformed(std::to_string(ring.owners_size()) + " owners for " +
+                     std::to_string(partitions) + " x " + std::to_string(replication));
   }
   if (static_cast<uint32_t>(ring.changed_at_size()) != partitions) {
-    return refuse(std::to_string(ring.changed_at_size()) + " epochs for " +
-                  std::to_string(partitions) + " partitions");
+    return malformed(std::to_string(ring.changed_at_size()) + " epochs for " +
+                     std::to_string(partitions) + " partitions");
   }
 
   std::vector<MemberIndex> owners(size_t{partitions} * replication, 0);
@@ -132,7 +132,7 @@ std::expected<RingSnapshot, std::string> RingSnapshot::decode(std::string_view b
     const uint32_t* row = ring.owners().data() + size_t{p} * replication;
     MemberIndex* out = owners.data() + size_t{p} * replication;
     const auto broken = [p](const char* what) {
-      return refuse("partition " + std::to_string(p) + " " + what);
+      return malformed("partition " + std::to_string(p) + " " + what);
     };
     for (uint32_t i = 0; i < replication; ++i) {
       if (row[i] == 0) continue;
@@ -146,7 +146,7 @@ std::expected<RingSnapshot, std::string> RingSnapshot::decode(std::string_view b
                         std::move(counts), {ring.changed_at().begin(), ring.changed_at().end()});
   // Unknown fields, repeated ones and unusual encodings would make two tables that read the same
   // differ.
-  if (snapshot.encode() != bytes) return refuse("not in its one encoding");
+  if (snapshot.encode() != bytes) return malformed("not in its one encoding");
   return snapshot;
 }
 

@@ -10,8 +10,8 @@ namespace {
 using Row = std::span<const MemberIndex>;
 
 // Indices of one table in the sorted names of both.
-std::vector<MemberIndex> translate(const std::vector<std::string>& names,
-                                   const std::vector<MemberTransfer>& all) {
+std::vector<MemberIndex> indices_in(const std::vector<std::string>& names,
+                                    const std::vector<MemberTransfer>& all) {
   std::vector<MemberIndex> indices;
   for (const std::string& name : names) {
     const auto found = std::lower_bound(
@@ -63,8 +63,8 @@ std::expected<TransferPlan, std::string> transfer_plan(const RingSnapshot& befor
                  after.members().end(), std::back_inserter(names));
   TransferPlan plan;
   for (std::string& name : names) plan.members.push_back({std::move(name)});
-  const auto old_index = translate(before.members(), plan.members);
-  const auto new_index = translate(after.members(), plan.members);
+  const auto old_index = indices_in(before.members(), plan.members);
+  const auto new_index = indices_in(after.members(), plan.members);
 
   for (uint32_t p = 0; p < before.partitions(); ++p) {
     const auto was = translated(before.owners(p), old_index);

@@ -43,11 +43,11 @@ add_executable(agreement_soak membership/agreement_soak_main.cc membership/agree
 target_link_libraries(agreement_soak PRIVATE torc_flags torc_membership)
 torc_tests(placement torc_placement)
 torc_tests(storage torc_storage torc_rocks)
-torc_tests(daemon torc_shell torc_config torc_start_files torc_ctl_placement torc_stored_keys)
+torc_tests(daemon torc_start torc_ctl)
 # They compare the manual with the code.
 set_source_files_properties(daemon/main/config_test.cc daemon/node/base/conditions_test.cc
                             PROPERTIES COMPILE_DEFINITIONS TORC_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
-torc_tests(scenarios torc_resp torc_simulator torc_gossip_simulator torc_stored_keys)
+torc_tests(scenarios torc_resp torc_simulator torc_gossip_simulator torc_ctl)
 
 add_executable(torc_tests main.cc)
 target_link_libraries(torc_tests PRIVATE torc_flags ${test_libraries})
@@ -89,7 +89,7 @@ target_link_libraries(placement_golden PRIVATE torc_flags torc_placement)
 
 # The same program by clang++ without optimization: placement must not depend on the compiler. Running
 # it exits 1 if it does.
-find_program(TORC_CLANG clang++-19)
+find_program(TORC_CLANG clang++-22)
 if(TORC_CLANG)
   file(GLOB placement_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/placement/*.cc)
   set(golden_objects)

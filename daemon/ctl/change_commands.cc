@@ -33,7 +33,7 @@ std::expected<OrderedJson, std::string> ask_plan(Client& client,
   return ask(client, command);
 }
 
-std::string text(const OrderedJson& value) {
+std::string shown_value(const OrderedJson& value) {
   if (value == "") return "-";
   return value.is_null() ? "?" : value.is_string() ? value.get<std::string>() : value.dump();
 }
@@ -43,7 +43,7 @@ std::string turn(const OrderedJson& member, const char* field) {
   const auto side = [&](const char* name) {
     return member.value(name, OrderedJson()).is_null()
                ? "-"
-               : text(member[name].value(field, OrderedJson()));
+               : shown_value(member[name].value(field, OrderedJson()));
   };
   const std::string before = side("before");
   const std::string after = side("after");
@@ -51,8 +51,8 @@ std::string turn(const OrderedJson& member, const char* field) {
 }
 
 std::string turn(const OrderedJson& plan, const char* field, const char* unit) {
-  const std::string before = text(plan.at("before").value(field, OrderedJson()));
-  const std::string after = text(plan.at("after").value(field, OrderedJson()));
+  const std::string before = shown_value(plan.at("before").value(field, OrderedJson()));
+  const std::string after = shown_value(plan.at("after").value(field, OrderedJson()));
   return (before == after ? before : before + " -> " + after) + unit;
 }
 
@@ -66,19 +66,20 @@ std::string plan_text(const OrderedJson& plan) {
                {"~BYTES IN", kRight},
                {"~BYTES OUT", kRight}});
   for (const OrderedJson& member : plan.value("members", OrderedJson::array())) {
-    table.add({text(member.value("name", OrderedJson())), turn(member, "weight"),
+    table.add({shown_value(member.value("name", OrderedJson())), turn(member, "weight"),
                turn(member, "rack"), turn(member, "partitions"),
-               text(member.value("partitions_in", OrderedJson())),
-               text(member.value("partitions_out", OrderedJson())),
+               shown_value(member.value("partitions_in", OrderedJson())),
+               shown_value(member.value("partitions_out", OrderedJson())),
                bytes_text(member.value("bytes_in", OrderedJson())),
                bytes_text(member.value("bytes_out", OrderedJson()))});
   }
   const OrderedJson id = plan.value("plan", OrderedJson());
-  std::string out = "plan         " + (id.is_null() ? "none" : text(id)) + "\n";
-  out += "change       " + text(plan.value("change", OrderedJson())) + "\n";
-  out += "from epoch   " + text(plan.value("epoch", OrderedJson())) + "\n";
+  std::string out = "plan         " + (id.is_null() ? "none" : shown_value(id)) + "\n";
+  out += "change       " + shown_value(plan.value("change", OrderedJson())) + "\n";
+  out += "from epoch   " + shown_value(plan.value("epoch", OrderedJson())) + "\n";
   out += "replication  " + turn(plan, "replication", "") + "\n";
-  out += "to move      " + text(plan.value("moved", OrderedJson())) + " copies of partitions\n";
+  out +=
+      "to move      " + shown_value(plan.value("moved", OrderedJson())) + " copies of partitions\n";
   out +=
       "time         " + seconds_text(plan.value("eta_s", OrderedJson())) + " at the present rate\n";
   out += "balance      the fullest member has " + turn(plan, "max_over_share", " times its share") +
@@ -92,7 +93,7 @@ std::string plan_text(const OrderedJson& plan) {
   if (turn(plan, "shortfall", "") != "0")
     out += "copies       " + turn(plan, "shortfall", " need another member") + "\n";
   const OrderedJson warning = plan.value("warning", OrderedJson());
-  if (!warning.is_null()) out += "WARNING      " + text(warning) + "\n";
+  if (!warning.is_null()) out += "WARNING      " + shown_value(warning) + "\n";
   out += "\n";
   return out + table.to_string();
 }
@@ -100,7 +101,7 @@ std::string plan_text(const OrderedJson& plan) {
 // Empty when the plan can be committed.
 std::string refusal_of(const OrderedJson& plan) {
   const OrderedJson refused = plan.value("refused", OrderedJson());
-  return refused.is_null() ? "" : text(refused);
+  return refused.is_null() ? "" : shown_value(refused);
 }
 
 // A refused change that would move nothing leaves nothing to be shown but the refusal.
@@ -116,22 +117,22 @@ std::string read_line() {
 
 // Commits a plan and prints the outcome.
 Outcome finish(Client& client, const OrderedJson& plan, bool json) {
-  const auto done = ask(client, {"TORC.COMMIT", text(plan.value("plan", OrderedJson()))});
+  const auto done = ask(client, {"TORC.COMMIT", shown_value(plan.value("plan", OrderedJson()))});
   if (!done) return std::unexpected(done.error());
   const OrderedJson moving = done->value("partitions_moving", OrderedJson());
   const bool moves = moving.is_number() && moving != OrderedJson(0);
   if (json) {
     print(done->dump(2) + "\n");
   } else {
-    print((moves ? "agreed: " : "done: ") + text(done->value("change", OrderedJson())) +
-          ", in epoch " + text(done->value("epoch", OrderedJson())) + "\n");
+    print((moves ? "agreed: " : "done: ") + shown_value(done->value("change", OrderedJson())) +
+          ", in epoch " + shown_value(done->value("epoch", OrderedJson())) + "\n");
   }
   if (moves && !json) {
-    print("the data of " + text(moving) +
+    print("the data of " + shown_value(moving) +
           " partitions is moving to its new owners: torc migration --watch\n");
   }
   const OrderedJson warning = plan.value("warning", OrderedJson());
-  if (!warning.is_null()) print("WARNING: " + text(warning) + "\n", stderr);
+  if (!warning.is_null()) print("WARNING: " + shown_value(warning) + "\n", stderr);
   return {};
 }
 
@@ -144,7 +145,7 @@ Outcome plan(Client& client, const std::vector<std::string>& words, bool json) {
   if (std::string refusal = refusal_of(*shown); !refusal.empty()) {
     return std::unexpected("this cannot be committed: " + refusal);
   }
-  if (!json) print("\ncommit it with: torc commit " + text(shown->at("plan")) + "\n");
+  if (!json) print("\ncommit it with: torc commit " + shown_value(shown->at("plan")) + "\n");
   return {};
 }
 
@@ -159,16 +160,16 @@ Outcome abort_change(Client& client, bool json) {
     print(done->dump(2) + "\n");
     return {};
   }
-  print("aborted in epoch " + text(done->value("epoch", OrderedJson())) + "\n");
+  print("aborted in epoch " + shown_value(done->value("epoch", OrderedJson())) + "\n");
   const OrderedJson back = done->value("back", OrderedJson());
   const std::string advice =
       !done->value("has_majority", true)
           ? "no majority of the members runs now. Start one, or if they are lost for good: torc "
           : "this gives every member its share again: torc plan ";
   print(back.is_null() ? "no partition had moved\n"
-                       : text(done->value("partitions_moved", OrderedJson())) +
+                       : shown_value(done->value("partitions_moved", OrderedJson())) +
                              " partitions had moved and stay with their new owners; " + advice +
-                             text(back) + "\n");
+                             shown_value(back) + "\n");
   return {};
 }
 

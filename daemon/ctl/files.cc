@@ -11,7 +11,7 @@
 namespace torc::ctl {
 namespace {
 
-std::unexpected<std::string> failure_of(const std::string& file) {
+std::unexpected<std::string> file_failure(const std::string& file) {
   return std::unexpected(file + ": " + std::strerror(errno));
 }
 
@@ -23,7 +23,7 @@ void CloseFile::operator()(std::FILE* file) const {
 
 std::expected<File, std::string> open_input(const std::string& name) {
   File file(name == "-" ? stdin : std::fopen(name.c_str(), "rb"));
-  if (!file) return failure_of(name);
+  if (!file) return file_failure(name);
   return file;
 }
 
@@ -39,7 +39,7 @@ std::expected<std::string, std::string> read_file(const std::string& name, size_
       return std::unexpected(name + ": more than " + std::to_string(bytes_max) + " bytes");
     }
   }
-  if (std::ferror(file)) return failure_of(name);
+  if (std::ferror(file)) return file_failure(name);
   return text;
 }
 
@@ -47,7 +47,7 @@ std::expected<void, std::string> write_file(const std::string& name, std::string
   const File file(std::fopen(name.c_str(), "wb"));
   if (!file || std::fwrite(text.data(), 1, text.size(), file.get()) != text.size() ||
       std::fflush(file.get()) != 0) {
-    return failure_of(name);
+    return file_failure(name);
   }
   return {};
 }

@@ -26,7 +26,7 @@ using enum Table::Align;
 constexpr int kCheckTries = 10;
 constexpr auto kCheckInterval = std::chrono::milliseconds(300);
 
-std::string percent(uint64_t part, uint64_t whole) {
+std::string percent_of(uint64_t part, uint64_t whole) {
   char text[32];
   const double share =
       whole == 0 ? 0 : 100.0 * static_cast<double>(part) / static_cast<double>(whole);
@@ -43,7 +43,7 @@ Json with_names(Json told, const placement::RingSnapshot& table) {
     const auto name = std::ranges::lower_bound(table.members(), member["name"].get<std::string>());
     const uint32_t replicas = counts[static_cast<size_t>(name - table.members().begin())];
     member["replicas"] = replicas;
-    member["share_pct"] = std::stod(percent(replicas, total));
+    member["share_pct"] = std::stod(percent_of(replicas, total));
   }
   Json owners = Json::array();
   for (uint32_t p = 0; p < table.partitions(); ++p) {
@@ -67,7 +67,7 @@ std::string shares_text(const LiveRing& ring) {
     const auto at = std::ranges::lower_bound(table.members(), name);
     const uint32_t replicas = counts[static_cast<size_t>(at - table.members().begin())];
     shares.add({name, std::to_string(weight), rack.empty() ? "-" : rack, std::to_string(replicas),
-                percent(replicas, total)});
+                percent_of(replicas, total)});
   }
   return "epoch " + std::to_string(ring.epoch) + ": " +
          placement_text(ring.saved.expected.policy, table.partitions(), table.replication()) +

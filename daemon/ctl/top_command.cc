@@ -40,10 +40,10 @@ std::map<std::string, uint64_t> hot_keys_at(Client& client) {
 }
 
 // One connection to each member.
-class Members {
+class Survey {
  public:
   // Logs in as `client` does.
-  explicit Members(const Client& client) : client_(client) {}
+  explicit Survey(const Client& client) : client_(client) {}
 
   TrafficByMember ask(const Json& status) {
     TrafficByMember traffic;
@@ -108,7 +108,7 @@ class Members {
 
 Outcome top(Client& client, std::optional<uint32_t> looks) {
   const bool in_place = isatty(STDOUT_FILENO) != 0;
-  Members members(client);
+  Survey members(client);
   auto status = fetch_status(client);
   if (!status) return std::unexpected(status.error());
   TrafficByMember before = members.ask(*status);

@@ -85,7 +85,7 @@ std::string rates_text(const Traffic& all, double seconds) {
 }
 
 // Its beginning, as text that a terminal only shows.
-std::string key_text(std::string_view key) {
+std::string hot_key_text(std::string_view key) {
   constexpr size_t kBytesShown = 60;
   std::string text(key.substr(0, kBytesShown));
   std::ranges::replace_if(text, [](char byte) { return byte < ' ' || byte > '~'; }, '?');
@@ -99,7 +99,7 @@ std::vector<std::pair<std::string, std::string>> hottest(const Traffic& all, siz
   std::vector<std::pair<std::string, std::string>> shown;
   for (const auto& [requests, key] : by_rate) {
     if (shown.size() == count) break;
-    shown.emplace_back(key_text(key), std::to_string(requests));
+    shown.emplace_back(hot_key_text(key), std::to_string(requests));
   }
   return shown;
 }

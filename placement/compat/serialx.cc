@@ -9,7 +9,7 @@
 namespace torc::placement::compat {
 namespace {
 
-int64_t little_endian(const uint8_t* bytes) {
+int64_t signed_word(const uint8_t* bytes) {
   uint64_t value = 0;
   for (size_t i = 8; i-- > 0;) value = value << 8 | bytes[i];
   return static_cast<int64_t>(value);
@@ -43,7 +43,7 @@ Serialx::Serialx(std::vector<std::string> nodes, Weights weights)
 
 Serialx::Position Serialx::position_of(std::string_view text) {
   const auto digest = md5(text);
-  return {little_endian(digest.data()), little_endian(digest.data() + 8)};
+  return {signed_word(digest.data()), signed_word(digest.data() + 8)};
 }
 
 Serialx Serialx::add_weighted_node(const std::string& node, int64_t weight) const {

@@ -31,7 +31,8 @@ find_path(UTF8CPP_INCLUDE_DIR utf8.h REQUIRED)
 # Flags of our own code only; generated and third-party code is exempt.
 add_library(torc_flags INTERFACE)
 target_compile_options(torc_flags INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion
-                                            -Wnon-virtual-dtor -Wno-sign-conversion)
+                                            -Wnon-virtual-dtor -Wno-sign-conversion
+                                            -Wno-cpp)  # Debian's Abseil and doctest include <ciso646>, which has a #warning
 if(TORC_WERROR)
   target_compile_options(torc_flags INTERFACE -Werror)
 endif()
@@ -39,8 +40,6 @@ if(CMAKE_UNITY_BUILD)
   # GCC takes the sources of a unit for headers, in which a class may have no member of a file-local type.
   target_compile_options(torc_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 endif()
-# Clang reports that std::stable_partition of libstdc++ 12 calls a deprecated function.
-target_compile_options(torc_flags INTERFACE $<$<CXX_COMPILER_ID:Clang>:-Wno-error=deprecated-declarations>)
 target_include_directories(torc_flags INTERFACE ${PROJECT_SOURCE_DIR})
 target_include_directories(torc_flags SYSTEM INTERFACE ${PROJECT_BINARY_DIR}/gen ${UTF8CPP_INCLUDE_DIR})
 
@@ -55,31 +54,34 @@ if(TORC_TSAN)
   add_link_options(-fsanitize=thread)
 endif()
 
-# torc_unit_per_folder(TARGET): in a unity build, its sources of one folder are one translation unit. Most of the time
-# of a single source goes into headers and templates that its neighbours need as well. So file-local names must differ
-# within a folder. Each source still includes what it uses: the preset debug compiles them one by one.
-function(torc_unit_per_folder target)
-  set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
-  get_target_property(sources ${target} SOURCES)
-  foreach(source ${sources})
-    cmake_path(ABSOLUTE_PATH source)
-    cmake_path(GET source PARENT_PATH folder)
-    cmake_path(GET folder FILENAME name)
-    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${name})
-  endforeach()
+# torc_unit(TARGET [COLD]): gives it the project's flags. In a unity build its sources are one translation unit, since
+# each unit pays anew for headers and templates: about as much as for 2,000 lines of our own. So file-local names must
+# differ within a target. Each source still includes what it uses: the preset debug compiles them one by one.
+# COLD is for code that runs once for a start, a member or an operator's command, and not for each key.
+function(torc_unit target)
+  cmake_parse_arguments(ARG COLD "" "" ${ARGN})
+  set_target_properties(${target} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
+  target_link_libraries(${target} PRIVATE $<BUILD_INTERFACE:torc_flags>)
+  if(ARG_COLD)
+    target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1>)
+  endif()
 endfunction()
 
-# torc_library(NAME SOURCES ... LINK ...): a static library with the project's flags.
+# torc_library(NAME [COLD] SOURCES ... LINK ...): a static library of one unit.
 function(torc_library name)
   cmake_parse_arguments(ARG "" "" "SOURCES;LINK" ${ARGN})
-  if(NOT ARG_SOURCES)
-    add_library(${name} INTERFACE)
-    target_link_libraries(${name} INTERFACE ${ARG_LINK})
-    return()
-  endif()
   add_library(${name} STATIC ${ARG_SOURCES})
-  torc_unit_per_folder(${name})
-  target_link_libraries(${name} PRIVATE $<BUILD_INTERFACE:torc_flags> PUBLIC ${ARG_LINK})
+  torc_unit(${name} ${ARG_UNPARSED_ARGUMENTS})
+  target_link_libraries(${name} PUBLIC ${ARG_LINK})
+endfunction()
+
+# torc_part(LIBRARY NAME [COLD] SOURCES ... LINK ...): a further unit of that library, as the target LIBRARY_NAME.
+function(torc_part library name)
+  cmake_parse_arguments(ARG "" "" "SOURCES;LINK" ${ARGN})
+  add_library(${library}_${name} OBJECT ${ARG_SOURCES})
+  torc_unit(${library}_${name} ${ARG_UNPARSED_ARGUMENTS})
+  target_link_libraries(${library}_${name} PRIVATE ${ARG_LINK})
+  target_link_libraries(${library} PRIVATE ${library}_${name})
 endfunction()
 
 # torc_public(FOLDER): other projects link torc_FOLDER as torc::FOLDER, and include "FOLDER/x.h".
@@ -110,6 +112,7 @@ function(torc_protobuf name)
   endforeach()
   add_library(${name} STATIC ${generated})
   set_target_properties(${name} PROPERTIES UNITY_BUILD OFF)  # protoc repeats its file-local names
+  set_target_properties(${name} PROPERTIES CXX_STANDARD 17)  # all that it needs, with half of the headers
   target_include_directories(${name} SYSTEM PUBLIC $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/gen>)
   target_link_libraries(${name} PUBLIC protobuf::libprotobuf ${ARG_LINK})
 endfunction()

@@ -2,6 +2,7 @@
 # What the scripts share. Sourced, never run; the caller has set -euo pipefail.
 #   TORC_PRESET  the CMake preset whose programs are used (release)
 #   TORC_BUILT   1: a caller has already installed the packages and built
+#   TORC_WERROR  ON or OFF: whether warnings are errors from now on, in that preset's folder
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 preset=${TORC_PRESET:-release}
@@ -25,14 +26,17 @@ show_help() { sed -n '2,/^[^#]/{s/^# \{0,1\}//p}' "$0"; }
 
 is_number() { [[ $1 =~ ^[0-9]{1,9}$ ]]; }
 
-# build TARGET...: installs what is missing, then configures and builds. Quiet unless it fails.
+# build TARGET...: installs what is missing, then configures and builds. It says one line for each unit that it compiles.
 build() {
   [[ ${TORC_BUILT:-} != 1 ]] || return 0
   "$root/scripts/deps"
   local log status=0
   log=$(mktemp)
   [[ -f $build_dir/build.ninja ]] || say "building into ${build_dir#"$root"/} (the first time takes some minutes)"
-  { (cd "$root" && cmake --preset "$preset") && ninja -C "$build_dir" "$@"; } >"$log" 2>&1 || status=$?
+  # A unit can take 2 GB, so no more of them at once than there are cores.
+  { (cd "$root" && cmake --preset "$preset" ${TORC_WERROR:+"-DTORC_WERROR=$TORC_WERROR"}) &&
+    NINJA_STATUS='[%f/%t] %e ' ninja -j "$(nproc)" -C "$build_dir" "$@"; } 2>&1 | tee "$log" |
+    sed -unE 's|^(\[[0-9/]+]) ([0-9]+)[0-9.]* Building .*CMakeFiles/([^/]+)\.dir/.*|  \1 \3, after \2 s|p' >&2 || status=$?
   if [[ $status -ne 0 ]]; then
     # The errors themselves when there are any, else how it ended.
     grep -A 3 -E '(^|[ :])([Ee]rror|FAILED)[: ]|undefined reference' "$log" | sed -n 1,60p >&2 || tail -n 30 "$log" >&2

@@ -22,7 +22,7 @@ struct Content {
   uint64_t manifest_hash = 0;
 };
 
-uint64_t hash_of(const auto& field) {
+uint64_t field_hash(const auto& field) {
   return XXH3_64bits(&field, sizeof field);
 }
 
@@ -53,8 +53,8 @@ Result<SyncedMark> SyncedMark::open(const std::string& path) {
     return std::unexpected(std::move(error));
   }
   SyncedMark mark(fd);
-  if (content.sequence_hash == hash_of(content.sequence)) mark.found_ = content.sequence;
-  if (content.manifest_hash == hash_of(content.manifest)) {
+  if (content.sequence_hash == field_hash(content.sequence)) mark.found_ = content.sequence;
+  if (content.manifest_hash == field_hash(content.manifest)) {
     mark.manifest_ = content.manifest;
   } else if (bytes != offsetof(Content, manifest)) {
     mark.found_.reset();
@@ -73,7 +73,7 @@ SyncedMark::~SyncedMark() {
 }
 
 void SyncedMark::set(uint64_t sequence) {
-  const Content content{sequence, hash_of(sequence), manifest_, hash_of(manifest_)};
+  const Content content{sequence, field_hash(sequence), manifest_, field_hash(manifest_)};
   const bool is_written = ::pwrite(fd_, &content, sizeof content, 0) == sizeof content;
   // Else a power cut could leave the file empty or half grown, which looks like damage.
   if (!is_file_synced_) ::fdatasync(fd_);

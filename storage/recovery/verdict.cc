@@ -43,7 +43,7 @@ struct Facts {
   }
 };
 
-Status damage_in(const std::string& place, const std::string& error) {
+Status corruption_in(const std::string& place, const std::string& error) {
   return {StatusCode::kCorruption, place + " is damaged (" + error + ")"};
 }
 
@@ -59,7 +59,7 @@ std::string damaged_log_words(const Facts& facts, const std::string& error) {
   std::string log = facts.logs_begin_late() ? run.first_log : run.log_behind_hole;
   if (log.empty()) log = newest_log(facts.dir);
   const bool is_certain = log == run.last_log && !facts.logs_begin_late();
-  return damage_in(log, error.empty() ? "its writes are out of sequence" : error).message() +
+  return corruption_in(log, error.empty() ? "its writes are out of sequence" : error).message() +
          (is_certain ? "" : ", or the log before it is cut, damaged or gone");
 }
 
@@ -79,7 +79,7 @@ Status open_to_examine(rocksdb::Options options, LogHoles& holes, ReadOnlyRocks&
   if (opened.code() != StatusCode::kCorruption) return opened;
   // A record with right checksums that is no write, as from a misplaced block.
   if (facts.run.has_begun) return {opened.code(), damaged_log_words(facts, opened.message())};
-  return damage_in("data directory " + facts.dir.string(), opened.message());
+  return corruption_in("data directory " + facts.dir.string(), opened.message());
 }
 
 Status check_logs_are_own(const Facts& facts, const rocksdb::DB& db) {

@@ -38,7 +38,7 @@ bool is_denied(const fs::path& path, int mode) {
          (errno == EPERM && ::faccessat(AT_FDCWD, path.c_str(), F_OK, AT_EACCESS) == 0);
 }
 
-bool holds_records(const fs::path& file) {
+bool is_record_file(const fs::path& file) {
   std::error_code error;  // then it counts as not empty
   return file.extension() == ".sst" || (file.extension() == ".log" && !fs::is_empty(file, error));
 }
@@ -214,7 +214,7 @@ bool has_tables(const fs::path& dir) {
 
 bool has_records(const fs::path& dir) {
   const auto files = list_files(dir, nullptr);
-  return files ? std::ranges::any_of(*files, holds_records) : !is_missing(dir / "");
+  return files ? std::ranges::any_of(*files, is_record_file) : !is_missing(dir / "");
 }
 
 Result<bool> has_part_of_store(const fs::path& dir) {
@@ -223,7 +223,7 @@ Result<bool> has_part_of_store(const fs::path& dir) {
   if (!files) return std::unexpected(files.error());
   return std::ranges::any_of(*files, [](const fs::path& file) {
     const std::string name = file.filename();
-    return holds_records(file) || (name.starts_with("MANIFEST-") && name != kFirstManifest);
+    return is_record_file(file) || (name.starts_with("MANIFEST-") && name != kFirstManifest);
   });
 }
 

@@ -27,13 +27,13 @@ void append_sorting(std::string& out, uint64_t number, size_t bytes) {
 }
 
 // Only damage makes a key shorter than its layout.
-std::string_view behind(std::string_view key, size_t bytes) {
+std::string_view without_prefix(std::string_view key, size_t bytes) {
   return key.substr(std::min(bytes, key.size()));
 }
 
 uint64_t sorting_number(std::string_view key, size_t at, size_t bytes) {
   uint64_t swapped = 0;
-  behind(key, at).copy(reinterpret_cast<char*>(&swapped), bytes);
+  without_prefix(key, at).copy(reinterpret_cast<char*>(&swapped), bytes);
   return std::byteswap(swapped) >> (64 - 8 * bytes);
 }
 
@@ -54,7 +54,7 @@ uint64_t hash_of_name(std::string_view name) {
 bool add_by_name(RootWriter& root, ValueType type, const Elements& elements) {
   const size_t stride = type == ValueType::kHash ? 2 : 1;
   const size_t score_bytes = type == ValueType::kSortedSet ? sizeof(double) : 0;
-  const auto name_at = [&](size_t i) { return behind(elements[i], score_bytes); };
+  const auto name_at = [&](size_t i) { return without_prefix(elements[i], score_bytes); };
   std::vector<std::pair<uint64_t, size_t>> order;  // the hash of each name, and its place
   order.reserve(elements.size() / stride);
   for (size_t i = 0; i < elements.size(); i += stride)
@@ -100,7 +100,7 @@ uint64_t hash_in(ValueType type, std::string_view key) {
 }
 
 std::string_view name_in(ValueType type, std::string_view key) {
-  return behind(key, name_prefix(type).size() + kHashBytes);
+  return without_prefix(key, name_prefix(type).size() + kHashBytes);
 }
 
 std::string score_key(const ScoredMember& member) {
@@ -120,7 +120,7 @@ ScoredMember member_in(std::string_view score_key) {
   const uint64_t form = sorting_number(score_key, 1, sizeof(double));
   const auto score = std::bit_cast<double>((form & kHighestBit) != 0 ? form ^ kHighestBit : ~form);
   // A NaN, which only damage leaves, would break sorting.
-  return {std::isnan(score) ? 0 : score, behind(score_key, kScoreKeyBytes)};
+  return {std::isnan(score) ? 0 : score, without_prefix(score_key, kScoreKeyBytes)};
 }
 
 std::string score_value(double score) {

@@ -22,7 +22,7 @@ void advise_and_end(int signal) {
   std::raise(signal);
 }
 
-std::string shell_word(const std::string& word) {
+std::string shell_argument(const std::string& word) {
   const auto is_plain = [](char c) {
     return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
            std::string_view("+,-./:=@_").contains(c);
@@ -41,7 +41,7 @@ ResumeAdvice::ResumeAdvice(std::vector<std::string> typed, int wait_s)
   if (std::ranges::count(typed, "--merge") + std::ranges::count(typed, "--overwrite") == 0) {
     typed.insert(std::ranges::find(typed, "--"), "--merge");
   }
-  for (const std::string& word : typed) words_ += " " + shell_word(without_passwords(word));
+  for (const std::string& word : typed) words_ += " " + shell_argument(without_passwords(word));
   last_words_ = "\ntorc: the restore is interrupted\n" + words_ + "\n";
   words_at_signal = last_words_.c_str();
   for (size_t i = 0; i < kSignals.size(); ++i) {

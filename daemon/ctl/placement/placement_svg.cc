@@ -30,7 +30,7 @@ constexpr size_t kLegendMax = 24;
 // Half a degree: finer arcs than this do not show.
 constexpr size_t kSlots = 720;
 
-std::string number(double value) {
+std::string svg_number(double value) {
   char text[32];
   std::snprintf(text, sizeof text, "%.2f", value);
   return text;
@@ -132,7 +132,7 @@ class Picture {
 
   void text(double x, double y, int size, std::string_view anchor, std::string_view fill,
             std::string_view words, bool bold = false) {
-    out_ += "<text x=\"" + number(x) + "\" y=\"" + number(y) + "\" font-size=\"" +
+    out_ += "<text x=\"" + svg_number(x) + "\" y=\"" + svg_number(y) + "\" font-size=\"" +
             std::to_string(size) + "\" text-anchor=\"" + std::string(anchor) + "\" fill=\"" +
             std::string(fill) + "\"" + (bold ? " font-weight=\"bold\"" : "") + ">" + escape(words) +
             "</text>\n";
@@ -150,7 +150,7 @@ class Picture {
                                         : std::to_string(scenario_.partitions) + " partitions";
     placed += " x " + counted(scenario_.replication, "copy", "copies");
     if (!scenario_.change.empty()) {
-      placed += "; what must move: " + number(minimum_moved_pct(scenario_)) + " %";
+      placed += "; what must move: " + svg_number(minimum_moved_pct(scenario_)) + " %";
     }
     text(kMargin, 50, 13, "start", "#555", placed);
   }
@@ -165,10 +165,10 @@ class Picture {
     for (const auto& [fill, list] : slots) {
       if (fill.empty()) continue;
       // From the top, clockwise.
-      out_ += "<circle cx=\"" + number(x) + "\" cy=\"" + number(y) + "\" r=\"" + number(radius) +
-              "\" fill=\"none\" stroke=\"" + fill + "\" stroke-width=\"" + number(outer - inner) +
-              "\" transform=\"rotate(-90 " + number(x) + " " + number(y) + ")\"" +
-              dashes(list, radius) + "/>\n";
+      out_ += "<circle cx=\"" + svg_number(x) + "\" cy=\"" + svg_number(y) + "\" r=\"" +
+              svg_number(radius) + "\" fill=\"none\" stroke=\"" + fill + "\" stroke-width=\"" +
+              svg_number(outer - inner) + "\" transform=\"rotate(-90 " + svg_number(x) + " " +
+              svg_number(y) + ")\"" + dashes(list, radius) + "/>\n";
     }
   }
 
@@ -182,7 +182,7 @@ class Picture {
     const auto go_to = [&](size_t slot) {
       const double length = std::round((static_cast<double>(slot) * step - drawn) * 100) / 100;
       drawn += length;
-      list += (list.empty() ? "" : " ") + number(length);
+      list += (list.empty() ? "" : " ") + svg_number(length);
     };
     if (slots.front() != 0) list = "0";
     for (size_t i = 0; i < slots.size(); ++i) {
@@ -215,17 +215,17 @@ class Picture {
     const double x = left + kCardWidth / 2.0;
     const double y = top + 168;
     text(x, top + 18, 15, "middle", "#222", outcome.policy, true);
-    out_ += "<circle cx=\"" + number(x) + "\" cy=\"" + number(y) +
+    out_ += "<circle cx=\"" + svg_number(x) + "\" cy=\"" + svg_number(y) +
             "\" r=\"133\" fill=\"none\" stroke=\"#e4e4e4\" stroke-width=\"10\"/>\n";
     draw_ring(x, y, 88, 122, [&](size_t slot) { return head_colour(outcome.after, slot); });
     if (!scenario_.change.empty()) {
       draw_ring(x, y, 128, 138, [&](size_t slot) { return gain_colour(outcome, slot); });
       draw_ring(x, y, 72, 82, [&](size_t slot) { return head_colour(outcome.before, slot); });
-      text(x, y - 8, 22, "middle", "#222", number(outcome.moved_pct) + " %", true);
+      text(x, y - 8, 22, "middle", "#222", svg_number(outcome.moved_pct) + " %", true);
       text(x, y + 10, 12, "middle", "#555", "moved");
       if (outcome.moved_over_minimum) {
         text(x, y + 28, 12, "middle", "#555",
-             number(*outcome.moved_over_minimum) + " x the minimum");
+             svg_number(*outcome.moved_over_minimum) + " x the minimum");
       }
     }
     draw_bars(outcome, left + 30, top + 330);
@@ -250,7 +250,8 @@ class Picture {
       x += step;
     }
     text(left, top + kHeight + 18, 12, "start", "#555",
-         "max/mean " + number(outcome.max_over_mean) + ", sd " + number(outcome.sd_pct) + " %");
+         "max/mean " + svg_number(outcome.max_over_mean) + ", sd " + svg_number(outcome.sd_pct) +
+             " %");
     if (outcome.rack_violations > 0) {
       text(left, top + kHeight + 34, 12, "start", "#b00020",
            std::to_string(outcome.rack_violations) + " break the rack rule");
@@ -258,8 +259,9 @@ class Picture {
   }
 
   void draw_box(double x, double y, double width, double height, std::string_view fill) {
-    out_ += "<rect x=\"" + number(x) + "\" y=\"" + number(y) + "\" width=\"" + number(width) +
-            "\" height=\"" + number(height) + "\" fill=\"" + std::string(fill) + "\"/>\n";
+    out_ += "<rect x=\"" + svg_number(x) + "\" y=\"" + svg_number(y) + "\" width=\"" +
+            svg_number(width) + "\" height=\"" + svg_number(height) + "\" fill=\"" +
+            std::string(fill) + "\"/>\n";
   }
 
   // Added and removed members come first, since not all may fit.

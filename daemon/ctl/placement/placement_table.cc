@@ -27,7 +27,7 @@ std::optional<uint64_t> number_of(const OrderedJson& object, const char* field, 
   return found->get<uint64_t>();
 }
 
-std::optional<std::string> text_of(const OrderedJson& object, const char* field) {
+std::optional<std::string> string_field(const OrderedJson& object, const char* field) {
   const auto found = object.find(field);
   if (found == object.end() || found->is_null()) return std::string();
   if (!found->is_string()) return std::nullopt;
@@ -55,7 +55,7 @@ class TableReader {
 
  private:
   std::string read_head() {
-    const auto policy = text_of(json_, "policy");
+    const auto policy = string_field(json_, "policy");
     if (!policy || !placement::is_policy(*policy)) return "'policy' names no policy";
     expected_.policy = *policy;
     const auto partitions = number_of(json_, "partitions", 0);
@@ -71,7 +71,7 @@ class TableReader {
              std::to_string(placement::kReplicationMax);
     }
     replication_ = static_cast<uint32_t>(*replication);
-    const auto digest = text_of(json_, "table_digest");
+    const auto digest = string_field(json_, "table_digest");
     if (!digest) return "'table_digest' is not text";
     if (digest->empty()) return {};
     expected_.digest = input::to_number<uint64_t>(*digest, 16);
@@ -86,14 +86,14 @@ class TableReader {
     for (const OrderedJson& entry : *list) {
       const std::string which = "member " + std::to_string(members_.size() + 1);
       if (!entry.is_object()) return which + " is no object";
-      const auto name = text_of(entry, "name");
+      const auto name = string_field(entry, "name");
       if (!name || name->empty()) return which + " has no 'name'";
       const auto weight = number_of(entry, "weight", 1);
       if (!weight || *weight > std::numeric_limits<uint32_t>::max()) {
         return which + " has a 'weight' that is no number from 0";
       }
-      const auto rack = text_of(entry, "rack");
-      const auto liveness = text_of(entry, "liveness");
+      const auto rack = string_field(entry, "rack");
+      const auto liveness = string_field(entry, "liveness");
       if (!rack || !liveness) return which + " has a 'rack' or 'liveness' that is no text";
       members_.push_back({{*name, static_cast<uint32_t>(*weight), *rack},
                           liveness->empty() || *liveness == "alive"});

@@ -220,13 +220,13 @@ void Waiters::on_timeout(Tick number) {
 }
 
 void Waiters::on_unblock(RequestId id, const UnblockRequest& request) {
-  using Verb = UnblockRequest::Verb;
+  using enum UnblockRequest::Verb;
   const auto found = by_connection_.find(request.connection);
-  if (request.verb != Verb::kClose)
+  if (request.verb != kClose)
     runtime_.reply(id, IntegerReply{found != by_connection_.end() ? 1 : 0});
   if (found == by_connection_.end()) return;
   const Tick number = found->second;
-  release(number, request.verb == Verb::kError
+  release(number, request.verb == kError
                       ? TextReply{"-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n"}
                       : timeout_reply(waiters_.at(number).request));
 }

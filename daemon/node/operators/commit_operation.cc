@@ -14,7 +14,7 @@ constexpr size_t kIdShown = 300;
 constexpr std::string_view kWhyGone =
     "it has been committed, or was replaced by newer plans, or is older than a day";
 
-std::string called(const std::string& plan_id) {
+std::string plan_called(const std::string& plan_id) {
   return "plan '" + printable(plan_id, kIdShown) + "'";
 }
 
@@ -26,13 +26,13 @@ void CommitOperation::start() {
     const pb::Plan* const plan = shelf_.find(plan_id_);
     if (plan != nullptr) return check(*plan);
     return fail(ErrorReply::kError,
-                "there is no " + called(plan_id_) + ": " + std::string(kWhyGone));
+                "there is no " + plan_called(plan_id_) + ": " + std::string(kWhyGone));
   }
   const pb::TopologyMember* const member =
       maker.empty() ? nullptr : cluster_.view->topology().find(maker);
   if (member == nullptr) {
     return fail(ErrorReply::kError,
-                "there is no " + called(plan_id_) + ": no member of the cluster has made it");
+                "there is no " + plan_called(plan_id_) + ": no member of the cluster has made it");
   }
   maker_ = NodeId{member->id()};
   search_until_ = runtime_.now.at + kSearchMax;
@@ -58,8 +58,8 @@ void CommitOperation::on_answer(NodeId from, const pb::PlanAnswer& answer) {
   if (state_ != State::kSearching || from != maker_) return;
   runtime_.deadlines.cancel(std::exchange(timer_, 0));
   if (answer.has_plan()) return check(answer.plan());
-  fail(ErrorReply::kError,
-       cluster_.name_of(maker_) + " has no " + called(plan_id_) + ": " + std::string(kWhyGone));
+  fail(ErrorReply::kError, cluster_.name_of(maker_) + " has no " + plan_called(plan_id_) + ": " +
+                               std::string(kWhyGone));
 }
 
 void CommitOperation::on_deadline() {
@@ -68,7 +68,7 @@ void CommitOperation::on_deadline() {
   if (state_ != State::kSearching) return;
   if (runtime_.now.at < search_until_) return ask();
   fail(ErrorReply::kUnavailable,
-       called(plan_id_) + " is kept by " + cluster_.name_of(maker_) +
+       plan_called(plan_id_) + " is kept by " + cluster_.name_of(maker_) +
            ", which does not answer; make the plan again at a daemon that does");
 }
 
@@ -101,10 +101,9 @@ void CommitOperation::propose() {
 }
 
 void CommitOperation::on_outcome(const ProposalOutcome& outcome) {
-  using Kind = ProposalOutcome::Kind;
   if (state_ != State::kProposing) return;
   switch (outcome.kind) {
-    case Kind::kDecided: {
+    case ProposalOutcome::Kind::kDecided: {
       nlohmann::ordered_json json = {
           {"plan", plan_id_.empty() ? nlohmann::ordered_json() : nlohmann::ordered_json(plan_id_)},
           {"change", change_},
@@ -121,15 +120,15 @@ void CommitOperation::on_outcome(const ProposalOutcome& outcome) {
       return answer(
           TextReply{json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace)});
     }
-    case Kind::kPlanChanged:
+    case ProposalOutcome::Kind::kPlanChanged:
       return fail(ErrorReply::kPlanChanged, "plan changed: " + outcome.words);
-    case Kind::kRefused:
+    case ProposalOutcome::Kind::kRefused:
       return fail(outcome.words == kBusyWords ? ErrorReply::kBusy : ErrorReply::kError,
                   outcome.words);
-    case Kind::kNotHere:
-    case Kind::kNoMajority:
+    case ProposalOutcome::Kind::kNotHere:
+    case ProposalOutcome::Kind::kNoMajority:
       return fail(ErrorReply::kUnavailable, outcome.words);
-    case Kind::kUnknown:
+    case ProposalOutcome::Kind::kUnknown:
       return fail(ErrorReply::kTimeout, "outcome unknown: " + outcome.words);
   }
 }

@@ -15,10 +15,10 @@ size_t Broker::cost_of(const std::string& topic) {
 }
 
 void Broker::on_subscribe(RequestId id, const SubscribeRequest& request) {
-  using Verb = SubscribeRequest::Verb;
+  using enum SubscribeRequest::Verb;
   const uint32_t connection = connection_of(id);
-  if (request.verb == Verb::kClose && !subscribers_.contains(connection)) return;
-  const bool adds = request.verb == Verb::kAdd;
+  if (request.verb == kClose && !subscribers_.contains(connection)) return;
+  const bool adds = request.verb == kAdd;
   size_t more = 0;
   for (const std::string& name : request.names) more += cost_of(topic_of(request.kind, name));
   if (adds && bytes_ + more > kBytesMax) {
@@ -35,20 +35,20 @@ void Broker::on_subscribe(RequestId id, const SubscribeRequest& request) {
   }
   if (request.names.empty()) {
     for (const std::string& topic : std::set(subscribers_[connection].topics)) {
-      if (request.verb == Verb::kRemove && !is_topic_of(request.kind, topic)) continue;
+      if (request.verb == kRemove && !is_topic_of(request.kind, topic)) continue;
       remove(connection, topic);
       const std::string name = topic.substr(1);
       confirm(connection, request, &name, reply.text);
     }
     if (reply.text.empty()) confirm(connection, request, nullptr, reply.text);
   }
-  if (request.verb == Verb::kReset) reply.text = "+RESET\r\n";
+  if (request.verb == kReset) reply.text = "+RESET\r\n";
   reply.subscriptions = subscribers_[connection].counts;
   if (reply.subscriptions.all() == 0) subscribers_.erase(connection);
   interests_.spread();
   if (adds) {
     subscribing_.push_back({id, interests_.version(), std::move(reply)});
-  } else if (request.verb != Verb::kClose) {
+  } else if (request.verb != kClose) {
     runtime_.reply(id, std::move(reply));
   }
 }

@@ -13,10 +13,10 @@ namespace {
 constexpr size_t kHeaderBytes = ClusterKey::kIdBytes + DatagramSeal::kSaltBytes;
 constexpr std::array<unsigned char, 12> kNonce{};  // each key is used once
 
-unsigned char* bytes_of(char* text) {
+unsigned char* as_unsigned(char* text) {
   return reinterpret_cast<unsigned char*>(text);
 }
-const unsigned char* bytes_of(const char* text) {
+const unsigned char* as_unsigned(const char* text) {
   return reinterpret_cast<const unsigned char*>(text);
 }
 
@@ -27,10 +27,10 @@ bool begin(EVP_CIPHER_CTX* cipher, const ClusterKey& key, std::string_view heade
   int ignored = 0;
   const bool begun =
       HMAC(EVP_sha256(), key.datagrams.data(), static_cast<int>(key.datagrams.size()),
-           bytes_of(salt.data()), salt.size(), own.data(), nullptr) != nullptr &&
+           as_unsigned(salt.data()), salt.size(), own.data(), nullptr) != nullptr &&
       EVP_CipherInit_ex(cipher, EVP_aes_256_gcm(), nullptr, own.data(), kNonce.data(),
                         encrypts ? 1 : 0) != 0 &&
-      EVP_CipherUpdate(cipher, nullptr, &ignored, bytes_of(header.data()),
+      EVP_CipherUpdate(cipher, nullptr, &ignored, as_unsigned(header.data()),
                        static_cast<int>(header.size())) != 0;
   OPENSSL_cleanse(own.data(), own.size());
   return begun;
@@ -50,11 +50,11 @@ std::string_view DatagramSeal::seal(std::string_view frame) {
   char* tag = text + frame.size();
   int written = 0;
   const bool sealed =
-      RAND_bytes(bytes_of(out_.data() + ClusterKey::kIdBytes), kSaltBytes) == 1 &&
+      RAND_bytes(as_unsigned(out_.data() + ClusterKey::kIdBytes), kSaltBytes) == 1 &&
       begin(cipher_.get(), keys_->first(), {out_.data(), kHeaderBytes}, true) &&
-      EVP_CipherUpdate(cipher_.get(), bytes_of(text), &written, bytes_of(frame.data()),
+      EVP_CipherUpdate(cipher_.get(), as_unsigned(text), &written, as_unsigned(frame.data()),
                        static_cast<int>(frame.size())) != 0 &&
-      EVP_CipherFinal_ex(cipher_.get(), bytes_of(tag), &written) != 0 &&
+      EVP_CipherFinal_ex(cipher_.get(), as_unsigned(tag), &written) != 0 &&
       EVP_CIPHER_CTX_ctrl(cipher_.get(), EVP_CTRL_AEAD_GET_TAG, kTagBytes, tag) != 0;
   if (!sealed) throw std::bad_alloc();  // nothing else can fail here
   return out_;
@@ -70,10 +70,10 @@ std::string_view DatagramSeal::open(std::string_view datagram) {
   out_.resize(text.size());
   int written = 0;
   const bool genuine =
-      EVP_CipherUpdate(cipher_.get(), bytes_of(out_.data()), &written, bytes_of(text.data()),
+      EVP_CipherUpdate(cipher_.get(), as_unsigned(out_.data()), &written, as_unsigned(text.data()),
                        static_cast<int>(text.size())) != 0 &&
       EVP_CIPHER_CTX_ctrl(cipher_.get(), EVP_CTRL_AEAD_SET_TAG, kTagBytes, tag.data()) != 0 &&
-      EVP_CipherFinal_ex(cipher_.get(), bytes_of(tag.data()), &written) > 0;
+      EVP_CipherFinal_ex(cipher_.get(), as_unsigned(tag.data()), &written) > 0;
   return genuine ? std::string_view(out_) : std::string_view();
 }
 

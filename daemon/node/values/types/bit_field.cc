@@ -17,8 +17,8 @@ int64_t wrapped_into(const BitField& field, uint64_t number) {
 }
 
 // `is_above` is the side on which the number has left the field's range, if it has.
-std::optional<int64_t> settle(const BitField& field, int64_t number, bool has_left, bool is_above,
-                              Overflow overflow) {
+std::optional<int64_t> fit_into(const BitField& field, int64_t number, bool has_left, bool is_above,
+                                Overflow overflow) {
   const int64_t wrapped = wrapped_into(field, static_cast<uint64_t>(number));
   if (overflow == Overflow::kWrap || (!has_left && wrapped == number)) return wrapped;
   if (overflow == Overflow::kFail) return std::nullopt;
@@ -50,13 +50,13 @@ std::optional<int64_t> BitField::fit(int64_t number, Overflow overflow) const {
   // For Redis a negative number is too large for an unsigned field, and for a signed one if its
   // distance from the highest is beyond 64 bits.
   const bool is_above = !is_signed || number > 0 || number < highest_of(*this) - INT64_MAX;
-  return settle(*this, number, false, is_above, overflow);
+  return fit_into(*this, number, false, is_above, overflow);
 }
 
 std::optional<int64_t> BitField::add(int64_t number, int64_t increment, Overflow overflow) const {
   int64_t sum = 0;
   const bool has_left = __builtin_add_overflow(number, increment, &sum);
-  return settle(*this, sum, has_left, increment > 0, overflow);
+  return fit_into(*this, sum, has_left, increment > 0, overflow);
 }
 
 }  // namespace torc::node
