@@ -9,11 +9,10 @@ function(torc_tests folder)
     return()
   endif()
   add_library(${folder}_cases OBJECT ${sources})
-  target_link_libraries(${folder}_cases PRIVATE torc_flags PUBLIC ${ARGN} doctest::doctest ${RAPIDCHECK})
-  # Each file has a namespace of its own, so any of them can share a translation unit.
-  set_target_properties(${folder}_cases PROPERTIES UNITY_BUILD_BATCH_SIZE 14)
-  # What they test is as fast as ever.
-  target_compile_options(${folder}_cases PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1>)
+  torc_unit(${folder}_cases COLD)  # what they test is as fast as ever
+  target_link_libraries(${folder}_cases PUBLIC ${ARGN} doctest::doctest ${RAPIDCHECK})
+  # Each file has a namespace of its own, so any of them can share a unit. All at once would take too much memory.
+  set_target_properties(${folder}_cases PROPERTIES UNITY_BUILD_BATCH_SIZE 42)
   add_executable(${folder}_tests EXCLUDE_FROM_ALL main.cc)
   target_link_libraries(${folder}_tests PRIVATE torc_flags ${folder}_cases)
   set(test_libraries ${test_libraries} ${folder}_cases PARENT_SCOPE)
@@ -25,7 +24,8 @@ list(FILTER sim_sources EXCLUDE REGEX "_(main|test)\\.cc$")
 torc_library(torc_simulator SOURCES ${sim_sources} LINK torc_resp)
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/sim/sim_main.cc)
   add_executable(torc_sim sim/sim_main.cc)
-  target_link_libraries(torc_sim PRIVATE torc_flags torc_simulator CLI11::CLI11)
+  torc_unit(torc_sim COLD)
+  target_link_libraries(torc_sim PRIVATE torc_simulator CLI11::CLI11)
 endif()
 
 # Liveness alone: thousands of bare Gossips and the experiments on them.
@@ -33,7 +33,8 @@ file(GLOB gossip_sim_sources CONFIGURE_DEPENDS gossip_sim/*.cc)
 list(FILTER gossip_sim_sources EXCLUDE REGEX "_main\\.cc$")
 torc_library(torc_gossip_simulator SOURCES ${gossip_sim_sources} LINK torc_simulator)
 add_executable(torc_gossip_sim gossip_sim/gossip_sim_main.cc)
-target_link_libraries(torc_gossip_sim PRIVATE torc_flags torc_gossip_simulator CLI11::CLI11)
+torc_unit(torc_gossip_sim COLD)
+target_link_libraries(torc_gossip_sim PRIVATE torc_gossip_simulator CLI11::CLI11)
 
 torc_tests(membership torc_membership)
 # The agreement on epochs under random faults, for as long as one likes.
@@ -73,7 +74,8 @@ target_link_libraries(copy_bench PRIVATE torc_flags torc_rocks)
 add_executable(load_bench EXCLUDE_FROM_ALL bench/load_bench.cc)
 target_link_libraries(load_bench PRIVATE torc_flags torc_shell PkgConfig::HIREDIS)
 add_executable(hot_path bench/hot_path.cc)
-target_link_libraries(hot_path PRIVATE torc_flags torc_resp torc_rocks)
+torc_unit(hot_path)
+target_link_libraries(hot_path PRIVATE torc_resp torc_rocks)
 if(NOT TORC_ASAN AND NOT TORC_TSAN)
   target_link_libraries(hot_path PRIVATE PkgConfig::JEMALLOC)  # as torcd
 endif()

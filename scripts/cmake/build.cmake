@@ -3,7 +3,8 @@
 if(PROJECT_IS_TOP_LEVEL)
   find_program(CCACHE ccache)
   if(CCACHE)
-    set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${CCACHE})
+    set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1
+                                        CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE})
   endif()
   # No object names the checkout, so all checkouts and worktrees share one cache.
   add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}=..)
@@ -43,6 +44,12 @@ endif()
 target_include_directories(torc_flags INTERFACE ${PROJECT_SOURCE_DIR})
 target_include_directories(torc_flags SYSTEM INTERFACE ${PROJECT_BINARY_DIR}/gen ${UTF8CPP_INCLUDE_DIR})
 
+# For code whose speed matters less than that of its build. A sanitizer's report needs the line numbers.
+set(cold_options $<$<CONFIG:RelWithDebInfo>:-O1>)
+if(NOT TORC_ASAN AND NOT TORC_TSAN)
+  list(APPEND cold_options $<$<CONFIG:RelWithDebInfo>:-g0>)
+endif()
+
 if(TORC_ASAN)
   add_compile_options(-fsanitize=address,undefined -fno-sanitize-recover=undefined
                       -fno-omit-frame-pointer)
@@ -62,8 +69,13 @@ function(torc_unit target)
   cmake_parse_arguments(ARG COLD "" "" ${ARGN})
   set_target_properties(${target} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
   target_link_libraries(${target} PRIVATE $<BUILD_INTERFACE:torc_flags>)
+  set(headers torc_headers)
   if(ARG_COLD)
-    target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1>)
+    target_compile_options(${target} PRIVATE ${cold_options})
+    set(headers torc_cold_headers)
+  endif()
+  if(TARGET ${headers} AND NOT target STREQUAL headers)
+    target_precompile_headers(${target} REUSE_FROM ${headers})
   endif()
 endfunction()
 
@@ -113,6 +125,7 @@ function(torc_protobuf name)
   add_library(${name} STATIC ${generated})
   set_target_properties(${name} PROPERTIES UNITY_BUILD OFF)  # protoc repeats its file-local names
   set_target_properties(${name} PROPERTIES CXX_STANDARD 17)  # all that it needs, with half of the headers
+  target_compile_options(${name} PRIVATE -g0)
   target_include_directories(${name} SYSTEM PUBLIC $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/gen>)
   target_link_libraries(${name} PUBLIC protobuf::libprotobuf ${ARG_LINK})
 endfunction()
