@@ -3,6 +3,12 @@
 #   TORC_PRESET  the CMake preset whose programs are used (release)
 #   TORC_BUILT   1: a caller has already installed the packages and built
 
+# set -e ends a script without a word, so this names the command. A subshell leaves that to the script, which may put up
+# with its failure. A script that has said why it fails ends with `exit`.
+set -o errtrace
+name_failure() { ((BASH_SUBSHELL)) || echo "${0##*/}: ${BASH_SOURCE[1]##*/}:${BASH_LINENO[0]}: exit $1 of: ${2%%$'\n'*}" >&2; }
+trap 'name_failure $? "$BASH_COMMAND"' ERR
+
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 preset=${TORC_PRESET:-release}
 script_name=${0##*/}  # for messages; a part of another script sets the words that a person types

@@ -3,11 +3,8 @@
 # checks that say what they expected. Sourced; the test ends with `finish`.
 set -euo pipefail
 
-root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-case ${TORC_PRESET:-release} in
-  release) build_dir=$root/build ;;
-  *) build_dir=$root/build-$TORC_PRESET ;;
-esac
+# shellcheck source=scripts/lib/common.sh
+source "$(dirname "${BASH_SOURCE[0]}")/../../scripts/lib/common.sh"
 scratch=$(mktemp -d)
 dir=$scratch/run
 checks=0 failures=0 failed_checks=()
@@ -188,7 +185,7 @@ trap 'exit 130' INT TERM
 finish() {
   finished=yes
   echo "$checks checks, $failures failed"
-  [[ $checks -gt 0 && $failures -eq 0 ]]
+  [[ $checks -gt 0 && $failures -eq 0 ]] || exit 1
 }
 
 # is_long: the rare cases run too, as with `scripts/test --long`.
