@@ -177,6 +177,8 @@ clean_up() {
     if [[ -f $file ]] && pid=$(cat "$file") && grep -qs "$dir" "/proc/$pid/cmdline"; then kill -KILL "$pid"; fi
   done
   rm -rf "$scratch"
+  # An `exit 0` on the way would count as passed.
+  [[ ${finished:-no} == yes ]] || { echo "the test has ended before its last check"; exit 1; }
 }
 trap clean_up EXIT
 trap 'exit 130' INT TERM
@@ -190,15 +192,36 @@ finish() {
 
 # is_long: the rare cases run too, as with `scripts/test --long`.
 is_long() { [[ ${TORC_LONG:-} == 1 ]]; }
-# rest_needs_system_libraries WHY: the test ends here if torcd was built with other libraries than those of the system.
-rest_needs_system_libraries() {
-  if [[ -z $(ldd "$build_dir/torcd" | awk '$2 == "=>" && $3 !~ /^\/(usr\/)?lib/') ]]; then return; fi
-  echo "skipped: $1, and this build has other libraries"
-  finished=yes
-  exit $((failures > 0))
-}
 # rest_is_long: the test ends here unless they do.
 rest_is_long() { is_long || { finish; exit; }; }
+
+# rest_needs WHAT COMMAND...: the test ends here as skipped unless the command succeeds. In CI it fails instead, unless
+# the command's words are a refusal of the kernel or a lack of rights.
+rest_needs() {
+  local refusals='not permitted|[Pp]ermission denied|superuser|sudo: |unshare failed|not supported|[Uu]nknown (filesystem|device) type'
+  if output=$(LC_ALL=C "${@:2}" 2>&1); then return; fi
+  echo "$output"
+  if [[ $output =~ $refusals ]]; then skip_rest "$1" forced; else skip_rest "$1"; fi
+}
+# skip_rest WHAT [forced]: the test ends as skipped, with exit code 77, for lack of that. CI allows only a forced skip.
+skip_rest() {
+  [[ ${CI:-} != true || ${2:-} == forced ]] || fail "CI must not skip what needs $1"
+  [[ $failures -eq 0 ]] || finish
+  finished=yes
+  echo "skipped: needs $1"
+  exit 77
+}
+# start_inside COMMAND...: the test starts again as the last argument of that command, which makes namespaces. There this
+# does nothing.
+start_inside() {
+  [[ -z ${TORC_INSIDE:-} ]] || return 0
+  rest_needs namespaces "$@" true
+  rm -r "$scratch"
+  exec "$@" env TORC_INSIDE=1 "$0"
+}
+# Goes before a command that needs the real root.
+as_root=()
+[[ $EUID -eq 0 ]] || as_root=(sudo --non-interactive --preserve-env)
 
 # start_stand_ins PORT=DIR...: as stand_in; they run until stop_stand_ins.
 start_stand_ins() {
