@@ -10,14 +10,11 @@ import { clusterPort, hosts, port, run, urls } from './checks.mjs';
 
 const name = `failover.mjs-${process.argv[3]}`;
 const host = 'torc.test';
-// Try all addresses of a name. Node.js does so by itself from version 20 on; Debian 12 has 18.
-net.setDefaultAutoSelectFamily(true);
-// The test needs it at n1, which a process that is held up for 250 ms would pass over.
+// The test needs the client at n1, which Node.js would pass over if the process were held up while it connects.
 net.setDefaultAutoSelectFamilyAttemptTimeout(10000);
 // Without a listener, node-redis ends the process when a connection breaks.
 const logged = (client) => client.on('error', (error) => console.log(String(error)));
-// With its default, family 4, ioredis 5.4 tries only the first address of a name.
-const byHostName = () => logged(new Redis({ host, port, family: 0 }));
+const byHostName = () => logged(new Redis({ host, port }));
 
 async function writeThroughTheKill(client) {
   let last = Date.now(), longest = 0, errors = 0, rounds = 0;
@@ -47,7 +44,7 @@ await run({
   },
 
   async cluster() {
-    const cluster = new Redis.Cluster(hosts.map((one) => ({ host: one, port: clusterPort })), { redisOptions: { family: 0 } });
+    const cluster = new Redis.Cluster(hosts.map((one) => ({ host: one, port: clusterPort })));
     console.log(await writeThroughTheKill(logged(cluster)));
   },
 

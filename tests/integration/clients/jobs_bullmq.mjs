@@ -33,7 +33,7 @@ assert.deepEqual(await results([flow.job]), [['child']]);
 const bulk = await queue.addBulk(Array.from({ length: 50 }, (_, i) => ({ name: `plain${i}`, data: {} })));
 await results(bulk);
 assert.equal(new Set(done).size, done.length);
-assert.deepEqual(await queue.getJobCounts('completed', 'failed', 'waiting', 'active'), { completed: 56, failed: 1, waiting: 0, active: 0, paused: 0 });
+assert.deepEqual(await queue.getJobCounts('completed', 'failed', 'waiting', 'active'), { completed: 56, failed: 1, waiting: 0, active: 0 });
 assert.equal((await queue.clean(0, 100, 'completed')).length, 56);
 await queue.obliterate();
 process.exit(0);

@@ -4,7 +4,6 @@ import KeyvRedis from '@keyv/redis';
 import Keyv from 'keyv';
 import { times, urls } from './checks.mjs';
 
-// Keyv hides errors, so each write is read back.
 const [cache, other, neighbour] = ['keyv', 'keyv', 'neighbour'].map((namespace, i) => new Keyv(new KeyvRedis(urls[i]), { namespace }));
 const entries = times(20, (i) => ({ key: `user:${i}`, value: { number: i }, ttl: i % 2 ? 60000 : undefined }));
 const keys = entries.map((entry) => entry.key);

@@ -14,16 +14,14 @@ await run({
     assert.deepEqual(replies, [2, 2, 2]);
     assert.deepEqual({ ...(await other.hGetAll('node:user')) }, { name: 'Ada', age: '36' });
     assert.deepEqual(await other.zRangeWithScores('node:board', 0, 0), [{ score: 1, value: 'a' }]);
-    const tags = new Set();
-    for await (const tag of other.sScanIterator('node:tags')) tags.add(tag);
-    assert.deepEqual(tags, new Set(['x', 'y']));
+    const pages = await Array.fromAsync(other.sScanIterator('node:tags'));
+    assert.deepEqual(new Set(pages.flat()), new Set(['x', 'y']));
 
     await client.watch('node:user');
     await other.hIncrBy('node:user', 'age', 1);
     await assert.rejects(client.multi().del('node:user').del('node:tags').exec(), WatchError);
 
-    let hear;
-    const heard = new Promise((resolve) => { hear = resolve; });
+    const { promise: heard, resolve: hear } = Promise.withResolvers();
     await subscriber.subscribe('node:news', hear);
     await client.publish('node:news', 'hello');
     assert.equal(await heard, 'hello');

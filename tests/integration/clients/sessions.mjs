@@ -1,19 +1,20 @@
 // Sessions of a web server, by connect-redis behind express: sessions.mjs SECONDS PORT...
-import RedisStore from 'connect-redis';
+import { once } from 'node:events';
+import net from 'node:net';
+import { pipeline } from 'node:stream';
+import { RedisStore } from 'connect-redis';
 import express from 'express';
 import session from 'express-session';
-import Redis from 'ioredis';
+import { createClient } from 'redis';
 
 const [seconds, ...ports] = process.argv.slice(2).map(Number);
 const lifetime = 8; // of a session, in seconds; it must outlast a failover on a busy machine
 
-// As one connects through a balancer: when the daemon dies the next one is tried.
+// A balancer: each connection goes to the next daemon.
 let at = 0;
-const client = new Redis({ port: ports[0], commandTimeout: 10000, retryStrategy: () => {
-  client.options.port = ports[++at % ports.length];
-  return 50;
-} });
-client.on('error', () => {});
+const balancer = net.createServer((socket) => pipeline(socket, net.connect(ports[at++ % ports.length], '127.0.0.1'), socket, () => {}));
+await once(balancer.listen(0, '127.0.0.1'), 'listening');
+const client = await createClient({ url: `redis://127.0.0.1:${balancer.address().port}` }).on('error', () => {}).connect();
 
 const app = express();
 app.use(session({
@@ -28,7 +29,7 @@ app.get('/look', (request, response) => response.json(request.session.visits ?? 
 app.use((error, request, response, next) => response.status(503).json(String(error)));
 
 const server = app.listen(0, '127.0.0.1');
-await new Promise((resolve) => server.once('listening', resolve));
+await once(server, 'listening');
 
 async function get(path, cookie) {
   for (const end = Date.now() + 20000; ; await new Promise((resolve) => setTimeout(resolve, 50))) {
@@ -60,4 +61,5 @@ do {
 } while (Date.now() < end);
 console.log(`${rounds} rounds`);
 server.close();
-client.disconnect();
+client.destroy();
+balancer.close();
