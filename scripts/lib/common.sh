@@ -32,6 +32,18 @@ show_help() { sed -n '2,/^[^#]/{s/^# \{0,1\}//p}' "$0"; }
 
 is_number() { [[ $1 =~ ^[0-9]{1,9}$ ]]; }
 
+# require NAME VERSION COMMAND...: the first number that the command prints is at least that version.
+require() {
+  local found=none
+  [[ ! $("${@:3}" 2>/dev/null) =~ [0-9][0-9.]* ]] || found=${BASH_REMATCH[0]}
+  if [[ $found == none ]] || ! sort -CV <<<"$2"$'\n'"$found"; then die "torc needs $1 $2 or newer (found: $found)"; fi
+}
+require_compiler() {
+  require GCC 16 "${CXX:-c++}" -dumpversion
+  require CMake 4.4 cmake --version
+}
+require_node() { require Node.js 26 node --version; }
+
 # build TARGET...: installs what is missing, then configures and builds. It says one line for each unit that it compiles.
 build() {
   [[ ${TORC_BUILT:-} != 1 ]] || return 0
