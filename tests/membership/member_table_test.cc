@@ -16,8 +16,8 @@ using Outcome = MemberTable::Outcome;
 constexpr Instant kStart{std::chrono::seconds(100)};
 constexpr Instant kLater{std::chrono::seconds(200)};
 
-MemberInfo info(uint64_t id, uint64_t incarnation = 0, Liveness liveness = Liveness::kAlive,
-                uint16_t port = 7101) {
+MemberInfo info_of(uint64_t id, uint64_t incarnation = 0, Liveness liveness = Liveness::kAlive,
+                   uint16_t port = 7101) {
   MemberInfo member;
   member.id = NodeId{id};
   member.name = "n" + std::to_string(id);
@@ -29,7 +29,7 @@ MemberInfo info(uint64_t id, uint64_t incarnation = 0, Liveness liveness = Liven
 }
 
 Rumor rumor(uint64_t id, uint64_t incarnation, Liveness liveness, uint16_t port = 7101) {
-  return {info(id, incarnation, liveness, port), {}};
+  return {info_of(id, incarnation, liveness, port), {}};
 }
 
 }  // namespace
@@ -114,28 +114,28 @@ TEST_CASE("member table: a stranger is learnt alive or suspect, but not dead or 
 
 TEST_CASE("member table: a member of the topology starts dead until it is heard") {
   MemberTable table;
-  CHECK(table.add_named(info(1, 0, Liveness::kAlive), kStart));
+  CHECK(table.add_named(info_of(1, 0, Liveness::kAlive), kStart));
   CHECK(table.find(NodeId{1})->liveness == Liveness::kDead);
   CHECK(table.live_count() == 0);
   CHECK(table.apply(rumor(1, 1, Liveness::kAlive), kLater) == Outcome::kChanged);
-  CHECK_FALSE(table.add_named(info(1), kLater));
+  CHECK_FALSE(table.add_named(info_of(1), kLater));
   CHECK(table.find(NodeId{1})->liveness == Liveness::kAlive);
 }
 
 TEST_CASE("member table: the topology's address counts until the member itself is heard") {
   MemberTable table;
-  table.add_named(info(1, 0, Liveness::kAlive, 7000), kStart);
-  table.add_named(info(1, 0, Liveness::kAlive, 7500), kStart);
+  table.add_named(info_of(1, 0, Liveness::kAlive, 7000), kStart);
+  table.add_named(info_of(1, 0, Liveness::kAlive, 7500), kStart);
   CHECK(table.find(NodeId{1})->peer.port == 7500);
   table.apply(rumor(1, 1, Liveness::kAlive, 8000), kStart);
-  table.add_named(info(1, 0, Liveness::kAlive, 7000), kStart);
+  table.add_named(info_of(1, 0, Liveness::kAlive, 7000), kStart);
   CHECK(table.find(NodeId{1})->peer.port == 8000);
 }
 
 TEST_CASE(
     "member table: strangers are bounded, members of the topology are not counted among them") {
   MemberTable table(2);
-  table.add_named(info(10), kStart);
+  table.add_named(info_of(10), kStart);
   CHECK(table.apply(rumor(1, 1, Liveness::kAlive), kStart) == Outcome::kLearnt);
   CHECK(table.apply(rumor(2, 1, Liveness::kAlive), kStart) == Outcome::kLearnt);
   CHECK(table.is_full_of_strangers());
@@ -143,17 +143,17 @@ TEST_CASE(
   CHECK(table.find(NodeId{3}) == nullptr);
 
   // Once the topology names one of them, there is room.
-  table.add_named(info(1), kStart);
+  table.add_named(info_of(1), kStart);
   CHECK(table.find(NodeId{1})->liveness == Liveness::kAlive);
   CHECK(table.apply(rumor(3, 1, Liveness::kAlive), kStart) == Outcome::kLearnt);
   table.forget(NodeId{2});
   CHECK(table.apply(rumor(4, 1, Liveness::kAlive), kStart) == Outcome::kLearnt);
-  CHECK(table.add_named(info(11), kStart));
+  CHECK(table.add_named(info_of(11), kStart));
 }
 
 TEST_CASE("member table: the stranger that is gone for longest is the one to forget") {
   MemberTable table(3);
-  table.add_named(info(9), Instant{});
+  table.add_named(info_of(9), Instant{});
   CHECK_FALSE(table.longest_gone_stranger());
   for (uint64_t id = 1; id <= 3; ++id) table.apply(rumor(id, 1, Liveness::kAlive), kStart);
   CHECK_FALSE(table.longest_gone_stranger());
@@ -164,13 +164,13 @@ TEST_CASE("member table: the stranger that is gone for longest is the one to for
 
 TEST_CASE("member table: of a banned member nothing is heard, until the topology names it again") {
   MemberTable table;
-  table.add_named(info(1), kStart);
+  table.add_named(info_of(1), kStart);
   table.forget(NodeId{1});
   table.ban(NodeId{1});
   CHECK(table.is_banned(NodeId{1}));
   CHECK(table.apply(rumor(1, 7, Liveness::kAlive), kStart) == Outcome::kOld);
   CHECK(table.find(NodeId{1}) == nullptr);
-  table.add_named(info(1), kStart);
+  table.add_named(info_of(1), kStart);
   CHECK_FALSE(table.is_banned(NodeId{1}));
   CHECK(table.apply(rumor(1, 7, Liveness::kAlive), kStart) == Outcome::kChanged);
 }
@@ -185,21 +185,21 @@ TEST_CASE("member table: the memory of banned members is bounded, the oldest go 
 
 TEST_CASE("member table: the digest of starts follows who lives, and under which start") {
   MemberTable table;
-  table.add_named(info(2), kStart);
+  table.add_named(info_of(2), kStart);
   CHECK(table.starts_digest() == 0);
-  MemberInfo member = info(2, 5);
+  MemberInfo member = info_of(2, 5);
   table.apply({member, {}}, kStart);
   const uint32_t first = table.starts_digest();
   CHECK(first == start_hash(member));
-  table.apply({info(2, 6, Liveness::kSuspect), {}}, kStart);
+  table.apply({info_of(2, 6, Liveness::kSuspect), {}}, kStart);
   CHECK(table.starts_digest() == first);
   member.incarnation = 7;
   member.start = 99;
   table.apply({member, {}}, kStart);
   CHECK(table.starts_digest() != first);
-  table.apply({info(3, 1), {}}, kStart);
-  table.apply({info(2, 8, Liveness::kDead), {}}, kStart);
-  CHECK(table.starts_digest() == start_hash(info(3)));
+  table.apply({info_of(3, 1), {}}, kStart);
+  table.apply({info_of(2, 8, Liveness::kDead), {}}, kStart);
+  CHECK(table.starts_digest() == start_hash(info_of(3)));
   table.forget(NodeId{3});
   CHECK(table.starts_digest() == 0);
 }
