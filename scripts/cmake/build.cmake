@@ -40,6 +40,8 @@ if(CMAKE_UNITY_BUILD)
   # GCC takes the sources of a unit for headers, in which a class may have no member of a file-local type.
   target_compile_options(torc_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 endif()
+include(${CMAKE_CURRENT_LIST_DIR}/runtime.cmake)
+target_link_options(torc_flags INTERFACE ${TORC_RUNTIME_LINK_OPTIONS})
 target_include_directories(torc_flags INTERFACE ${PROJECT_SOURCE_DIR})
 target_include_directories(torc_flags SYSTEM INTERFACE ${PROJECT_BINARY_DIR}/gen ${UTF8CPP_INCLUDE_DIR})
 
