@@ -1,6 +1,6 @@
 # What `cmake --install` installs, by component:
 #   libraries   torc::membership and torc::placement, their headers, and the files for find_package(torc)
-#   programs    torcd and torc
+#   programs    torcd and torc, and the compiler's C++ runtime for them in lib/torc
 #   tools       torc-certs, the man pages, the manual, the alert rules, the dashboard and the manifest
 #   setup       torc-setup; only when it is named, since it needs the user and the settings of the Debian package
 include(CMakePackageConfigHelpers)
@@ -16,7 +16,8 @@ endforeach()
 set(package ${CMAKE_INSTALL_LIBDIR}/cmake/torc)
 install(EXPORT torcTargets NAMESPACE torc:: DESTINATION ${package})
 write_basic_package_version_file(torcConfigVersion.cmake COMPATIBILITY SameMinorVersion)
-install(FILES scripts/cmake/torcConfig.cmake ${PROJECT_BINARY_DIR}/torcConfigVersion.cmake DESTINATION ${package})
+install(FILES scripts/cmake/runtime.cmake scripts/cmake/torcConfig.cmake ${PROJECT_BINARY_DIR}/torcConfigVersion.cmake
+        DESTINATION ${package})
 
 if(NOT TORC_PROGRAMS)
   return()
@@ -37,7 +38,28 @@ function(install_manual name section program words see)
     list(APPEND CMAKE_INSTALL_MANIFEST_FILES \"\${page}\")" ${ARGN})
 endfunction()
 
-install(TARGETS torcd torc COMPONENT programs)
+set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME programs)
+set(private lib/torc)
+file(RELATIVE_PATH run_path ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_PREFIX}/${private})
+set(run_path $ORIGIN/${run_path})
+# CMake would replace only its own part of a run path, and leave what the compiler and the link options have added. So
+# the programs are linked with room for it, and the whole is set while installing.
+set_target_properties(torcd torc PROPERTIES INSTALL_RPATH ${run_path} BUILD_WITH_INSTALL_RPATH ON)
+install(TARGETS torcd torc)
+install(CODE "
+  get_filename_component(programs \"${CMAKE_INSTALL_BINDIR}\" ABSOLUTE BASE_DIR \"\${CMAKE_INSTALL_PREFIX}\")
+  foreach(name torcd torc)
+    file(RPATH_SET FILE \"\$ENV{DESTDIR}\${programs}/\${name}\" NEW_RPATH [[${run_path}]])
+  endforeach()")
+foreach(library ${TORC_RUNTIME})
+  cmake_path(GET library FILENAME name)
+  file(REAL_PATH ${library} library)
+  install(FILES ${library} DESTINATION ${private} RENAME ${name})
+  install(CODE "
+    set(copy \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${private}/${name}\")
+    file(RPATH_REMOVE FILE \"\${copy}\")
+    execute_process(COMMAND \"${CMAKE_STRIP}\" --strip-unneeded \"\${copy}\" COMMAND_ERROR_IS_FATAL ANY)")
+endforeach()
 
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME tools)
 install(PROGRAMS scripts/certs TYPE BIN RENAME torc-certs)

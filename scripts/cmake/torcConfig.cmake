@@ -19,3 +19,5 @@ if(NOT XXHASH_FOUND)
 endif()
 
 include(${CMAKE_CURRENT_LIST_DIR}/torcTargets.cmake)
+include(${CMAKE_CURRENT_LIST_DIR}/runtime.cmake)
+set_property(TARGET torc::membership torc::placement APPEND PROPERTY INTERFACE_LINK_OPTIONS ${TORC_RUNTIME_LINK_OPTIONS})

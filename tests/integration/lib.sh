@@ -134,6 +134,7 @@ liveness_is() {
 rot_tables() {
   local table try log=$dir/n$1/torcd.log lines
   lines=$(wc -l <"$log")
+  # shellcheck disable=SC2317  # eventually calls it
   has_met_it() { tail -n "+$((lines + 1))" "$log" | grep damaged >/dev/null; }
   for try in 1 2 3; do
     torc backup "rot$RANDOM" || return
@@ -221,6 +222,7 @@ start_inside() {
 }
 # Goes before a command that needs the real root.
 as_root=()
+# shellcheck disable=SC2034
 [[ $EUID -eq 0 ]] || as_root=(sudo --non-interactive --preserve-env)
 
 # start_stand_ins PORT=DIR...: as stand_in; they run until stop_stand_ins.
