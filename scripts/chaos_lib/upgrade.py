@@ -31,11 +31,13 @@ class UpgradeFailed(Exception):
 
 
 class Upgrade:
-    def __init__(self, cluster: Cluster, old: Path, new: Path, abilities: Abilities, seed: int) -> None:
+    def __init__(self, cluster: Cluster, old: Path, new: Path, abilities: Abilities, shares_protocol: bool,
+                 seed: int) -> None:
         """`old` and `new` are folders of programs. The cluster has no daemons yet."""
         self._cluster = cluster
         self._old, self._new = old, new
         self._abilities = abilities
+        self._shares_protocol = shares_protocol
         self._stored = StoredKeys(abilities)
         self._loads = loads(abilities)
         self._draw = random.Random(seed)
@@ -50,7 +52,7 @@ class Upgrade:
             daemon.programs = self._old
         self._cluster.create(NODES, ["--partitions", "256"])
         self._until(self._cluster.is_settled, "the old cluster does not settle")
-        ids = self._ids()
+        ids, old_format = self._ids(), self._format(first)
         self._write(self._stored.first_writes())
         with self._load():
             self._say(f"{first.name} ends first, and misses deletions, writes and expiries")
@@ -59,7 +61,7 @@ class Upgrade:
             for commands in (self._stored.deletions, self._stored.second_writes, self._stored.expiries):
                 self._write(commands())
             if not kills:
-                self._start_too_early(first)
+                self._start_beside_old(first, ids)
             self._await_steps()
             self._say("the others end under load")
             self._end(self._cluster.up(), kills)
@@ -75,12 +77,15 @@ class Upgrade:
         self._tool("check")
         self._check_keys()
 
-        self._say(f"{first.name} tries the old program on its migrated data")
         self._end([first], kills=False)
-        first.programs, first.may_end_with = self._old, (REFUSED,)
-        first.start()
-        self._until(lambda: first.state == "ended", "the old program does not refuse migrated data", seconds=15)
-        first.may_end_with = ()
+        if self._format(first) != old_format:
+            self._say(f"{first.name} tries the old program on its migrated data")
+            first.programs, first.may_end_with = self._old, (REFUSED,)
+            first.start()
+            self._until(lambda: first.state == "ended", "the old program does not refuse migrated data", seconds=15)
+            first.may_end_with = ()
+        else:
+            self._say("the data has kept its format, so the old program has nothing to refuse")
         self._start([first], ids)
         self._check_keys()
 
@@ -104,8 +109,13 @@ class Upgrade:
             raise UpgradeFailed("the cluster or a member has another id: a store was given up")
         self._targets = self._daemons
 
-    def _start_too_early(self, daemon: Daemon) -> None:
+    def _start_beside_old(self, daemon: Daemon, ids: set[str]) -> None:
+        """With their protocol it serves with them, else it is kept out."""
         self._say(f"{daemon.name} starts with this build beside the old daemons")
+        if self._shares_protocol:
+            self._start([daemon], ids)
+            self._write(self._stored.renewals())
+            return
         daemon.programs = self._new
         daemon.start()
         # The first release calls no member that has left, so only its own daemons meet the other version.
@@ -113,6 +123,10 @@ class Upgrade:
         words = b"of the peer protocol" if is_called else b"another major protocol version"
         logs = [each.folder / "torcd.log" for each in ([daemon] if is_called else self._daemons)]
         self._until(lambda: any(words in log.read_bytes() for log in logs), "nobody tells of the other version")
+
+    @staticmethod
+    def _format(daemon: Daemon) -> bytes:
+        return Path(daemon.data, "FORMAT").read_bytes()
 
     def _ids(self) -> set[str]:
         """Of the cluster and its members."""

@@ -16,6 +16,7 @@ Command = tuple[Word, ...]
 Read = Callable[[list[Command]], list[Any]]  # the replies, of which none is an error
 
 KEYS = 200                   # of each type
+ELEMENTS = 300               # of a large collection, which then has several pages
 FAR_MS = 4_102_444_800_123   # in the year 2100
 
 
@@ -25,6 +26,7 @@ class Abilities(IntEnum):
     STRINGS = 1
     ATOMIC = 2       # and causal keys
     COLLECTIONS = 3  # and scripts, and transactions over several keys
+    STREAMS = 4      # and collections in pages, and a flush
 
 
 @dataclass
@@ -32,6 +34,7 @@ class Value:
     write: Command
     read: Command
     reply: Any
+    reply_if_gone: Any = None
 
 
 def _values(abilities: Abilities, round_: int, i: int) -> Iterator[Value]:
@@ -47,6 +50,20 @@ def _values(abilities: Abilities, round_: int, i: int) -> Iterator[Value]:
         yield Value(("SADD", f"set:{i}", data), ("SMEMBERS", f"set:{i}"), [data])
         yield Value(("ZADD", f"zset:{i}", "2", "a", "1.5", text), ("ZRANGE", f"zset:{i}", "0", "-1", "WITHSCORES"),
                     [text.encode(), b"1.5", b"a", b"2"])
+    if abilities >= Abilities.STREAMS:
+        yield Value(("XADD", f"stream:{i}", text, "a", data), ("XRANGE", f"stream:{i}", "-", "+"),
+                    [[text.encode(), [b"a", data]]])
+        if i % 13 == 0:
+            yield from _large_collections(i, [f"{text}-{n:0100}".encode() for n in range(ELEMENTS)])
+
+
+def _large_collections(i: int, elements: list[bytes]) -> Iterator[Value]:
+    numbers = [b"%d" % n for n in range(len(elements))]
+    pairs = [word for pair in zip(numbers, elements, strict=True) for word in pair]
+    yield Value(("HSET", f"large-hash:{i}", *pairs), ("HMGET", f"large-hash:{i}", *numbers), elements, [None] * len(elements))
+    yield Value(("RPUSH", f"large-list:{i}", *elements), ("LRANGE", f"large-list:{i}", "0", "-1"), elements)
+    yield Value(("SADD", f"large-set:{i}", *elements), ("SORT", f"large-set:{i}", "ALPHA"), elements)
+    yield Value(("ZADD", f"large-zset:{i}", *pairs), ("ZRANGE", f"large-zset:{i}", "0", "-1"), elements)
 
 
 class StoredKeys:
@@ -58,6 +75,10 @@ class StoredKeys:
         self._siblings: dict[str, list[bytes]] = {}
 
     def first_writes(self) -> Iterator[Command]:
+        if self._abilities >= Abilities.STREAMS:
+            self._expected["GET", "flushed"] = None
+            yield from (("SET", "flushed", "v"), ("FLUSHDB",))
+            yield from self._consumer_group()
         for i in range(KEYS):
             for value in _values(self._abilities, 1, i):
                 yield self._write(value)
@@ -97,11 +118,19 @@ class StoredKeys:
                 else:
                     yield ("PEXPIREAT", key, str(FAR_MS + i)) if is_far else ("PEXPIRE", key, "100")
 
+    def renewals(self) -> Iterator[Command]:
+        """Of the keys that were deleted and not written again, a half."""
+        for i in range(2, KEYS, 10):
+            for value in _values(self._abilities, 3, i):
+                yield self._write(value)
+
     def __len__(self) -> int:
         return sum(read[0] == "PEXPIRETIME" for read in self._expected) + len(self._siblings)
 
     def check(self, read: Read) -> Iterator[str]:
         for (command, expected), reply in zip(self._expected.items(), read(list(self._expected)), strict=True):
+            if command[0] == "HGETALL":  # a hash above 8 KiB has no order
+                reply = [word for pair in sorted(zip(reply[::2], reply[1::2], strict=True)) for word in pair]
             if reply != expected:
                 yield f"{command}: {reply!r:.80} instead of {expected!r:.80}"
         replies = read([("TORC.GETV", key) for key in self._siblings])
@@ -109,13 +138,21 @@ class StoredKeys:
             if sorted(values) != siblings:
                 yield f"{key}: {values} instead of {siblings}"
 
+    def _consumer_group(self) -> Iterator[Command]:
+        """It has read three jobs of five, and acknowledged the second."""
+        self._expected["XPENDING", "jobs", "workers"] = [2, b"1-1", b"3-1", [[b"ann", b"2"]]]
+        yield ("XGROUP", "CREATE", "jobs", "workers", "0", "MKSTREAM")
+        yield from (("XADD", "jobs", f"{n}-1", "job", "v") for n in range(1, 6))
+        yield ("XREADGROUP", "GROUP", "workers", "ann", "COUNT", "3", "STREAMS", "jobs", ">")
+        yield ("XACK", "jobs", "workers", "2-1")
+
     def _write(self, value: Value) -> Command:
         self._expected[value.read] = value.reply
         self._expected["PEXPIRETIME", value.write[1]] = -1
         return value.write
 
     def _forget(self, value: Value) -> None:
-        self._expected[value.read] = [] if isinstance(value.reply, list) else None
+        self._expected[value.read] = value.reply_if_gone or ([] if isinstance(value.reply, list) else None)
         self._expected["PEXPIRETIME", value.write[1]] = -2
 
     def _add_sibling(self, key: str, value: bytes) -> Command:
