@@ -173,18 +173,6 @@ TEST_CASE("history: what was refused in words never shows") {
   CHECK_FALSE(history.ok());
 }
 
-TEST_CASE("history: only a weak put may follow a deletion with the same HLC") {
-  for (const bool is_weak : {true, false}) {
-    History history;
-    is_weak ? history.begin_weak_put("k", "v") : void(history.begin_put("k", "v"));
-    history.acknowledge(history.begin_delete("k"), {5, NodeId{1}});
-    history.read(history.begin_get("k"), {5, NodeId{1}}, 5, std::nullopt);
-    for (int reads = 0; reads < 2; ++reads)
-      history.read(history.begin_get("k"), {5, NodeId{2}}, 5, "v");
-    CHECK(history.ok() == is_weak);
-  }
-}
-
 TEST_CASE("history: keys do not mix") {
   Reads history;
   history.acknowledge(history.begin_put("a", "v1"), at(20));

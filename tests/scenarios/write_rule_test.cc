@@ -3,8 +3,10 @@
 #include <doctest/doctest.h>
 
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "storage/hlc.h"
 #include "tests/scenarios/move_story.h"
 #include "tests/scenarios/write_story.h"
 
@@ -202,6 +204,49 @@ TEST_CASE("write rules: so would a renewal that all owners get late") {
                  return Answers{story.run(kY, node::GetRequest{"k", {node::Level::kAll}}),
                                 story.finish(kX, late), story.read(kZ, "k")};
                });
+}
+
+// Both hear of the same time, which is ahead of their clocks.
+void align_clocks(WriteStory& story, size_t one, size_t other) {
+  pb::Envelope message;
+  story.node(one).set_sieve([&](const pb::Envelope& seen) {
+    if (seen.has_batch_reply()) message = seen;
+    return false;
+  });
+  REQUIRE(story.set(one, "other", "v") == "OK");
+  story.node(one).set_sieve({});
+  message.set_hlc(storage::Hlc::from_ms(storage::Hlc::to_ms(message.hlc()) + 100));
+  for (const size_t i : {one, other}) story.node(i).hand_over(message);
+}
+
+// The owners take the weak write, and refuse the store of the other SET for a later promise. Its
+// retry looks for its HLC in the record.
+TEST_CASE("write rules: a SET would take a weak write with the HLC of its ballot for its own") {
+  const auto tell = [](WriteStory& story) {
+    const auto id_of = [&](size_t i) {
+      return std::get<node::PutReply>(*story.put(i, "other", "v")).version.node;
+    };
+    const auto [weak, strong] = id_of(kX) < id_of(kY) ? std::pair(kX, kY) : std::pair(kY, kX);
+    align_clocks(story, weak, strong);
+    for (const size_t i : {weak, strong}) story.hold_stores(i, {kA, kB, kC});
+    auto put = std::get<node::PutRequest>(put_request("k", "weak"));
+    put.level = {node::Level::kOne};
+    const auto weak_answer = story.begin(weak, std::move(put));
+    storage::Version acknowledged;
+    story.submit(strong, put_request("k", "strong"), [&](const node::Reply* reply) {
+      acknowledged = std::get<node::PutReply>(*reply).version;
+    });
+    story.run_for(milliseconds(50));
+    REQUIRE(story.finish(weak, weak_answer) == "OK");
+    node::AtomicRequest promise = vain_request("k");
+    promise.level = {node::Level::kAll};
+    REQUIRE(story.run(kZ, std::move(promise)) == "0");
+    story.let_pass(strong);
+    REQUIRE(story.run_until([&] { return bool(acknowledged); }, seconds(1)));
+    const auto read = std::get<node::GetReply>(*story.get(kZ, "k"));
+    return Answers{heard(read), read.version < acknowledged ? "older" : "not older"};
+  };
+  check_needed(Rule::kWeakApart, {"strong, not older", "weak, older"}, tell);
 }
 
 }  // namespace

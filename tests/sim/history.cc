@@ -72,21 +72,18 @@ void History::read(OperationId id, storage::Version version, uint64_t changed,
   assert(is_get(id));
   Key& key = *operations_[id].key;
   const Progress& floor = operations_[id].floor;
-  // A weak put takes no promise, so another write can have its HLC, and count as just before it.
-  const auto writer = value ? writers_.find(std::string(*value)) : writers_.end();
-  const bool is_tied = writer != writers_.end() && operations_[writer->second].is_weak &&
-                       version.hlc == floor.version.hlc;
   // Without a version it may have been purged.
-  if ((version || value) && version < floor.version && !is_tied) {
+  if ((version || value) && version < floor.version) {
     return fail(describe(id) + " ended with " + to_string(version) + ", but " +
                 to_string(floor.version) + " was known before it began");
   }
   if (value) {
-    if (changed < floor.fresh_from && !is_tied)
+    if (changed < floor.fresh_from)
       return fail(describe(id) + " found a value that was gone before it began");
     check_value(id, version, *value);
     if (!violation_.empty()) return;
-    if (!operations_[writer->second].is_weak) key.seen.value = std::max(key.seen.value, changed);
+    if (!operations_[writers_.at(std::string(*value))].is_weak)
+      key.seen.value = std::max(key.seen.value, changed);
   } else if (key.open_ends == 0 && key.last_end < floor.value) {
     return fail(describe(id) + " found nothing where a value had been put to stay");
   }

@@ -38,6 +38,7 @@ enum class Rule : uint8_t {
   kAskAfterAbsent,      // a record counts against an owner that has none if it was read later
   kEndIsWritten,        // a value counts as expired once that is stored, or no renewal can be
   kRenewInTime,         // an owner takes no renewal of a value that is past there for ever
+  kWeakApart,           // a weak write never has the HLC of a ballot
   kHoldAll,             // a pipeline stores nothing before it holds all its keys
   kReadsWait,           // a read waits for a hold, and passes one that has lapsed only by a write
   kCheckUnchanged,  // a key that a pipeline has not changed is released by a check of its promise
@@ -60,7 +61,7 @@ enum class Rule : uint8_t {
   kFlushIsHeld,        // a flush is answered once a majority of each partition's owners has it
   kUnknownAfterFlush,  // a retry behind a flush does not run again
 };
-constexpr uint8_t kRules = 46;
+constexpr uint8_t kRules = 47;
 
 class RuleSet {
  public:

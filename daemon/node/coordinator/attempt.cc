@@ -124,7 +124,8 @@ bool Attempt::take_ballot() {
         std::max(storage::Hlc::from_ms(runtime_.time_ms() + lead / std::chrono::milliseconds(1)),
                  runtime_.clock() + ticks));
   }
-  const std::optional<uint64_t> hlc = context_.clock.mint();
+  const std::optional<uint64_t> hlc =
+      context_.clock.mint(mode_ == Mode::kWeak && runtime_.keeps(Rule::kWeakApart));
   ballot_ = {hlc.value_or(0), context_.cluster.self};
   return hlc.has_value();
 }

@@ -17,16 +17,18 @@ void ClockKeeper::start(uint64_t stored_ceiling) {
   if (stored_ceiling != 0 || !runtime_.config.joins()) raise_ceiling();
 }
 
-std::optional<uint64_t> ClockKeeper::mint() {
+std::optional<uint64_t> ClockKeeper::mint(bool is_weak) {
   if (disk_.is_doubtful) return std::nullopt;  // the ceiling may be an old one
-  // The next tick is one above this, or the wall clock, which is part of it.
+  // The result is at most two above this, which includes the wall clock.
   const uint64_t latest = runtime_.clock();
-  if (latest >= ceiling_) {
+  if (latest >= ceiling_ || ceiling_ - latest < 2) {
     raise_ceiling();
     return std::nullopt;
   }
   keep_ahead();
-  return runtime_.tick();
+  uint64_t hlc = runtime_.tick();
+  if ((hlc % 2 == 1) != is_weak) runtime_.hlc.observe(++hlc);
+  return hlc;
 }
 
 bool ClockKeeper::covers(uint64_t hlc) {

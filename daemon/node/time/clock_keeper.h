@@ -43,7 +43,10 @@ class ClockKeeper final : public Part {
   // A time that no other call ever returns, above everything the clock has seen. Nullopt while the
   // clock has reached the ceiling, which is then being raised, and while this daemon's disk is in
   // doubt. REQUIRES: started.
-  std::optional<uint64_t> mint();
+  //
+  // It is odd for a weak write, and else even. Promises and the log of a key know a write by its
+  // HLC alone. Of ballots that share one, only one gets a majority; a weak write asks for none.
+  std::optional<uint64_t> mint(bool is_weak = false);
 
   // The cluster's time is being found, as after a start or a long pause, and the hybrid clock may
   // be far behind it: a version made now could lose to an older write. It lasts some seconds at

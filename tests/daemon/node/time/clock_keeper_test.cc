@@ -106,10 +106,28 @@ TEST_CASE(
 TEST_CASE("clock keeper: never does it mint above what is durable") {
   DataEnv env;
   const uint64_t ceiling = Hlc::from_ms(DataEnv::kStartWallMs + ClockKeeper::kCeilingAheadMs);
-  env.context.runtime.hlc.observe(ceiling - 2);
-  CHECK(env.clock.mint() == ceiling - 1);
-  CHECK(env.clock.mint() == ceiling);
+  env.context.runtime.hlc.observe(ceiling - 4);
+  CHECK(env.clock.mint() == ceiling - 2);
+  SUBCASE("for a ballot") {
+    CHECK(env.clock.mint() == ceiling);
+  }
+  SUBCASE("for a weak write") {
+    CHECK(env.clock.mint(true) == ceiling - 1);
+  }
+  CHECK_FALSE(env.clock.mint(true).has_value());
   CHECK_FALSE(env.clock.mint().has_value());
+}
+
+TEST_CASE("clock keeper: weak writes get odd times, and ballots even ones") {
+  DataEnv env;
+  uint64_t last = 0;
+  for (const bool is_weak : {true, true, false, false, true, false}) {
+    const uint64_t hlc = env.clock.mint(is_weak).value();
+    CHECK(hlc % 2 == uint64_t{is_weak});
+    CHECK(hlc > last);
+    CHECK(env.context.runtime.clock() == hlc);
+    last = hlc;
+  }
 }
 
 TEST_CASE("clock keeper: a disk that refuses is asked again by the next mint, not in a loop") {
