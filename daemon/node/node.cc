@@ -683,6 +683,9 @@ bool Node::is_drained() const {
 void Node::shutdown(Now now) {
   impl_->input(now, [&] { impl_->shutdown(); });
 }
+void Node::set_purge_age(Duration age) {
+  impl_->set_purge_age(age);
+}
 Instant Node::next_deadline() const {
   return impl_->next_deadline();
 }

@@ -66,6 +66,9 @@ class Node {
   // Whether a symptom holds that only the shell can see; `detail` as in Facts.
   void on_symptom(Symptom symptom, bool holds, std::string detail, Now now);
 
+  // For the simulator, whose purge age is shorter than a request while it injects faults.
+  void set_purge_age(Duration age);
+
   // When on_time must be called next; kNever when no timer is set.
   Instant next_deadline() const;
 

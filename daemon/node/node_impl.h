@@ -133,6 +133,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
     return std::min({runtime_.deadlines.next(), gossip_.next_deadline(), agreement_.next_deadline(),
                      drain_.next_deadline()});
   }
+  void set_purge_age(Duration age) { config_.repair.purge_age = age; }
   NodeMetrics metrics() const;
   struct Unready {
     std::string_view why;     // this daemon cannot coordinate requests; empty when it can

@@ -135,6 +135,7 @@ class SimNode : public node::Env, public NetworkEndpoint {
   void tell_disk_space(node::DiskSpace space);
   void tell_seed_moved(const Address& former, const Address& present);
   void tell_seed_names(std::vector<std::vector<Address>> addresses);
+  void set_purge_age(Duration age) { node_->set_purge_age(age); }
   node::NodeMetrics metrics() const { return node_->metrics(); }
   pb::Place place() const { return node_->place(); }
 
