@@ -71,6 +71,7 @@ class Run {
     operators_.end();
     if (options_.topology) compare_topology();
     become_equal();
+    restore_purge_age();
     write_everywhere();
     read_everything();
     atomic_.check();
@@ -241,21 +242,26 @@ class Run {
     return alarms;
   }
 
+  // A write that outlasts the short purge age of a run cannot tell whether it was stored, deleted
+  // and purged. With the real one, a healed cluster has no excuse for an error.
+  void restore_purge_age() {
+    for (size_t i = 0; i < cluster_.size(); ++i) {
+      if (cluster_.node(i).running())
+        cluster_.node(i).set_purge_age(node::RepairConfig().purge_age);
+    }
+    step(seconds(1), [] { return false; });  // for the comparisons under way
+  }
+
   // Whatever a node went through, it coordinates writes again.
   void write_everywhere() {
     for (size_t i = 0; i < cluster_.size(); ++i) {
       if (!cluster_.verdict().clean()) return;
       if (cluster_.is_gone(i)) continue;
-      const WorkloadFigures before = workload_.figures();
-      const Instant began = cluster_.now();
+      const uint64_t acknowledged = workload_.figures().puts;
       workload_.put(i, "last" + std::to_string(i));
       drain("the last writes are not answered");
-      // Only here can the purge age be below the time of a request. One that is older cannot tell
-      // whether it was stored, deleted and purged.
-      const Duration took = cluster_.now() - began;
-      const bool may_be_purged = took > shape_.cluster.repair.purge_age && took < seconds(1);
-      if (may_be_purged && workload_.figures().timeouts != before.timeouts) continue;
-      check_all_served(before, "a healed cluster refuses a write");
+      if (workload_.figures().puts == acknowledged)
+        cluster_.verdict().fail(Outcome::kWrong, "a healed cluster refuses a write");
     }
   }
 
@@ -276,7 +282,11 @@ class Run {
       flushes_.read_all(i);
       drain("the last causal or atomic reads are not answered");
     }
-    check_all_served(before, "a healed cluster refuses a read");
+    const WorkloadFigures& after = workload_.figures();
+    if (after.unavailable != before.unavailable || after.timeouts != before.timeouts ||
+        after.errors != before.errors) {
+      cluster_.verdict().fail(Outcome::kWrong, "a healed cluster refuses a read");
+    }
     if (refused_of_others() != refused) {
       cluster_.verdict().fail(Outcome::kWrong, "a healed cluster refuses a causal or atomic read");
     }
@@ -294,14 +304,6 @@ class Run {
 
   void drain(const char* stuck) {
     if (!step(kDrainMax, [this] { return requests_running() == 0; })) fail_stuck(stuck);
-  }
-
-  void check_all_served(const WorkloadFigures& before, const char* violation) {
-    const WorkloadFigures& after = workload_.figures();
-    if (after.unavailable != before.unavailable || after.timeouts != before.timeouts ||
-        after.errors != before.errors) {
-      cluster_.verdict().fail(Outcome::kWrong, violation);
-    }
   }
 
   // Runs until `done` or for `limit`, or until the run has failed; true when done.

@@ -73,7 +73,8 @@ void Workload::ask_get(size_t i, const std::string& key, size_t client) {
 void Workload::ask_put(size_t i, const std::string& key, size_t client) {
   std::string value = "v" + std::to_string(++values_) + ".";
   if (random_.chance(100'000)) value.append(random_.below(3000), 'x');
-  if (values_ % config_.sloppy_every == 0) return ask_sloppy_put(i, key, std::move(value), client);
+  if (client != kNoClient && values_ % config_.sloppy_every == 0)
+    return ask_sloppy_put(i, key, std::move(value), client);
   std::optional<int64_t> expires_in_ms;
   if (random_.chance(config_.expiring)) {
     expires_in_ms = pick_lifetime_ms();
@@ -93,7 +94,7 @@ void Workload::ask_sloppy_put(size_t i, const std::string& key, std::string valu
   ++running_;
   cluster_.submit(i, std::move(request), [this, client](const node::Reply*) {
     --running_;
-    if (client != kNoClient) think(client);
+    think(client);
   });
 }
 

@@ -57,7 +57,7 @@ class Workload {
   void stop() { stopped_ = true; }
   size_t requests_running() const { return running_; }
 
-  // Gets or puts `key` at node i, beside whatever the clients do.
+  // Gets or puts `key` at node i, at level quorum, beside whatever the clients do.
   void get(size_t i, const std::string& key);
   void put(size_t i, const std::string& key);
 
