@@ -5,6 +5,8 @@
 
 #include <string>
 
+#include "tests/sim/queue_workload.h"
+
 namespace torc::sim::simulation_test {
 namespace {
 
@@ -105,6 +107,25 @@ TEST_CASE("planted bug: a disk that forgets the clock's ceiling is found out by 
   faults.set(FaultKind::kSkew);
   CHECK(wrong_runs(PlantedBug::kNone, 20, faults) == 0);
   CHECK(wrong_runs(PlantedBug::kForgetCeiling, 20, faults) > 0);
+}
+
+TEST_CASE("planted bug: daemons that get no wake-ups are found out, though they poll") {
+  for (uint64_t seed = 1; seed <= 5; ++seed) {
+    for (const bool has_bug : {false, true}) {
+      CAPTURE(seed);
+      Cluster cluster(ClusterOptions{.seed = seed});
+      cluster.form();
+      for (size_t i = 0; has_bug && i < cluster.size(); ++i) {
+        cluster.node(i).set_sieve(
+            [](const pb::Envelope& message) { return message.has_publications(); });
+      }
+      QueueWorkload queues(cluster, 1, Random(seed));
+      queues.stop();
+      queues.check();
+      CHECK(cluster.verdict().clean() != has_bug);
+      CHECK(cluster.verdict().message().ends_with("no wake-up has come") == has_bug);
+    }
+  }
 }
 
 TEST_CASE("simulation: what streams lose is sent again, and keys are found expired") {

@@ -10,6 +10,15 @@ namespace {
 
 constexpr std::array<const char*, 3> kQueues = {"queue:high", "queue:low", "queue:stream"};
 
+// A daemon has stopped watching a key so long after its last waiter. It polls the key 850 ms after
+// the next one has come, and no sooner: well after kIdleMax and kWokenMax together.
+constexpr Duration kUnwatchedAfter = std::chrono::seconds(6);
+constexpr Duration kIdleMax = std::chrono::milliseconds(100);
+// From a push until a worker at each daemon has its job. The daemons take turns.
+constexpr Duration kWokenMax = std::chrono::milliseconds(400);
+// What a lost wake-up may add (docs/QUEUES.md).
+constexpr Duration kLostDelayMax = std::chrono::seconds(1);
+
 bool is_stream_queue(const std::string& queue) {
   return queue == kQueues.back();
 }
@@ -109,34 +118,17 @@ void QueueWorkload::take_leftovers(size_t i, const std::string& queue) {
   }
 }
 
-void QueueWorkload::check_wakeups(const std::vector<size_t>& members, const std::string& queue) {
-  // A second for a poll. Then the daemons take turns, which on slow links can take as long as any
-  // request.
-  const Duration limit = std::chrono::seconds(1) + members.size() * Cluster::kRequestTimeout;
-  const bool loses_wakeups = random_.coin();
-  const auto is_lost = [loses_wakeups](const pb::Envelope& message) {
-    return loses_wakeups && message.has_publications();
-  };
-  const size_t producer = members.at(random_.below(members.size()));
-  push(producer, queue, 1);  // a stream needs its group
-  finish(2 * Cluster::kRequestTimeout);
-  take_leftovers(producer, queue);
-  const size_t before = taken_.size() + unknown_pops_;
-  for (const size_t i : members) {
-    cluster_.node(i).set_sieve(is_lost);
-    pop(i, {queue}, 120'000);
+void QueueWorkload::check_wakeups(const std::vector<size_t>& members, const std::string& queue,
+                                  Duration idle_max, Duration limit, std::string_view failure) {
+  if (!cluster_.verdict().clean()) return;
+  const size_t expected = taken_.size() + members.size();
+  for (const size_t i : members) pop(i, {queue}, 120'000);
+  cluster_.run_for(random_.between(Duration(0), idle_max));
+  push(members.at(random_.below(members.size())), queue, members.size());
+  if (!finish(limit) || taken_.size() != expected) {
+    cluster_.verdict().fail(Outcome::kStuck,
+                            "a worker sleeps beside a job in " + queue + std::string(failure));
   }
-  cluster_.run_for(random_.between(Duration(0), std::chrono::seconds(2)));
-  const size_t accepted = accepted_.size();
-  // A push that outlasts the short purge age of the simulator ends unknown.
-  for (int pushes = 0; pushes < 3 && accepted_.size() == accepted; ++pushes) {
-    push(producer, queue, members.size());
-    finish(limit);
-  }
-  if (running_ != 0 || taken_.size() + unknown_pops_ != before + members.size())
-    cluster_.verdict().fail(Outcome::kStuck, "a worker sleeps beside a job in " + queue);
-  for (const size_t i : members) cluster_.node(i).set_sieve({});
-  if (cluster_.verdict().clean()) take_leftovers(producer, queue);
 }
 
 void QueueWorkload::check() {
@@ -145,7 +137,33 @@ void QueueWorkload::check() {
   for (size_t i = 0; i < cluster_.size(); ++i) {
     if (!cluster_.is_gone(i)) members.push_back(i);
   }
-  for (const char* const queue : kQueues) check_wakeups(members, queue);
+  for (const char* const queue : kQueues) {
+    const size_t i = members.at(random_.below(members.size()));
+    push(i, queue, 1);  // a stream needs its group
+    finish(2 * Cluster::kRequestTimeout);
+    take_leftovers(i, queue);
+  }
+
+  // On slow links or disks the pops alone take longer than a poll.
+  cluster_.network().config().latency_min = NetworkConfig().latency_min;
+  cluster_.network().config().latency_max = NetworkConfig().latency_max;
+  for (const size_t i : members) {
+    cluster_.node(i).disk().config().sync_min = DiskConfig().sync_min;
+    cluster_.node(i).disk().config().sync_max = DiskConfig().sync_max;
+  }
+  cluster_.run_for(kUnwatchedAfter);
+  for (const char* const queue : kQueues)
+    check_wakeups(members, queue, kIdleMax, kWokenMax, ": no wake-up has come");
+
+  for (const size_t i : members) {
+    cluster_.node(i).set_sieve(
+        [](const pb::Envelope& message) { return message.has_publications(); });
+  }
+  for (const char* const queue : kQueues)
+    check_wakeups(members, queue, 2 * kLostDelayMax, kWokenMax + kLostDelayMax,
+                  ": no poll has come");
+  for (const size_t i : members) cluster_.node(i).set_sieve({});
+
   const auto is_lost = [this](const std::string& job) { return !taken_.contains(job); };
   if (std::cmp_greater(std::ranges::count_if(accepted_, is_lost), unknown_pops_))
     cluster_.verdict().fail(Outcome::kWrong, "accepted jobs have vanished");

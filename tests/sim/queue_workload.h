@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "tests/sim/calls.h"
@@ -24,8 +25,9 @@ class QueueWorkload {
   // Begins no more requests.
   void stop() { is_stopped_ = true; }
   size_t requests_running() const { return running_; }
-  // Takes what is left, then has a worker at each daemon wait for a push. Lets time pass. REQUIRES:
-  // no request runs, and the cluster is healthy.
+  // Takes what is left, then has a worker at each daemon wait for a push: first with wake-ups, then
+  // without. Lets time pass, and makes links and disks fast. REQUIRES: it is stopped, no request
+  // runs, the cluster is healthy, and its purge age is longer than a request.
   void check();
 
   uint64_t jobs_taken() const { return taken_.size(); }
@@ -38,7 +40,9 @@ class QueueWorkload {
   void pop(size_t i, const Words& queues, int64_t timeout_ms);
   void on_popped(const node::Reply* reply);
   void take_leftovers(size_t i, const std::string& queue);
-  void check_wakeups(const std::vector<size_t>& members, const std::string& queue);
+  // A worker at each member waits for up to `idle_max`, and must have a job `limit` after the push.
+  void check_wakeups(const std::vector<size_t>& members, const std::string& queue,
+                     Duration idle_max, Duration limit, std::string_view failure);
   bool finish(Duration limit);
 
   Cluster& cluster_;
