@@ -33,12 +33,17 @@ class WriteStory : public Story {
                       size_t promise_slots = ClusterOptions().promise_slots,
                       Duration pass_interval = std::chrono::hours(1),
                       size_t summary_bytes_min = ClusterOptions().summary_bytes_min)
-      : Story(
-            ClusterOptions{.nodes = 6,
-                           .summary_bytes_min = summary_bytes_min,
-                           .promise_slots = promise_slots,
-                           .repair = {.pass_interval = pass_interval, .settle_time = pass_interval},
-                           .rules = rules}) {
+      : WriteStory(rules, {.pass_interval = pass_interval, .settle_time = pass_interval},
+                   promise_slots, summary_bytes_min) {}
+
+  WriteStory(node::RuleSet rules, node::RepairConfig repair,
+             size_t promise_slots = ClusterOptions().promise_slots,
+             size_t summary_bytes_min = ClusterOptions().summary_bytes_min)
+      : Story(ClusterOptions{.nodes = 6,
+                             .summary_bytes_min = summary_bytes_min,
+                             .promise_slots = promise_slots,
+                             .repair = repair,
+                             .rules = rules}) {
     for (size_t i = 0; i < size(); ++i)
       node(i).set_sieve([this, i](const pb::Envelope& message) { return keeps(i, message); });
     form();
