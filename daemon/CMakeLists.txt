@@ -64,15 +64,13 @@ if(NOT TORC_ASAN AND NOT TORC_TSAN)
   target_link_libraries(torcd PRIVATE PkgConfig::JEMALLOC)
 endif()
 
-# The tool is three units: its command line, what works on each key, and the rest. Tests can reach the last two.
-set(ctl_libraries torc_input torc_placement torc_password torc_rocks torc_node_proto torc_toml torc_version
-                  PkgConfig::HIREDIS OpenSSL::SSL Threads::Threads nlohmann_json::nlohmann_json)
+# The tool, apart from its command line so that tests can reach it.
 file(GLOB_RECURSE ctl_sources CONFIGURE_DEPENDS ctl/*.cc)
 file(GLOB line_sources ctl/help.cc ctl/main.cc ctl/offline_commands.cc)
-file(GLOB key_sources CONFIGURE_DEPENDS ctl/backup/*.cc ctl/transfer/*.cc ctl/client.cc ctl/command_reader.cc)
-list(REMOVE_ITEM ctl_sources ${line_sources} ${key_sources})
-torc_library(torc_ctl COLD SOURCES ${ctl_sources} LINK ${ctl_libraries})
-torc_part(torc_ctl keys SOURCES ${key_sources} node/base/glob.cc LINK ${ctl_libraries})
+list(REMOVE_ITEM ctl_sources ${line_sources})
+torc_library(torc_ctl COLD SOURCES ${ctl_sources} node/base/glob.cc
+             LINK torc_input torc_placement torc_password torc_rocks torc_node_proto torc_toml torc_version
+                  PkgConfig::HIREDIS OpenSSL::SSL Threads::Threads nlohmann_json::nlohmann_json)
 
 add_executable(torc ${line_sources})
 torc_unit(torc COLD)

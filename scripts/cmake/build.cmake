@@ -40,6 +40,8 @@ endif()
 if(CMAKE_UNITY_BUILD)
   # GCC takes the sources of a unit for headers, in which a class may have no member of a file-local type.
   target_compile_options(torc_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
+  # It need not collect its garbage below 1 GiB, which the large units pass anyway.
+  target_compile_options(torc_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1048576>)
 endif()
 include(${CMAKE_CURRENT_LIST_DIR}/runtime.cmake)
 target_link_options(torc_flags INTERFACE ${TORC_RUNTIME_LINK_OPTIONS})
