@@ -47,7 +47,7 @@ require_node() { require Node.js 26 node --version; }
 # build TARGET...: installs what is missing, then configures and builds. It says one line for each unit that it compiles.
 build() {
   [[ ${TORC_BUILT:-} != 1 ]] || return 0
-  "$root/scripts/deps"
+  "$root/scripts/deps" || exit 1
   local log status=0
   log=$(mktemp)
   [[ -f $build_dir/build.ninja ]] || say "building into ${build_dir#"$root"/} (the first time takes some minutes)"
