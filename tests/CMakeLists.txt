@@ -45,8 +45,8 @@ target_link_libraries(agreement_soak PRIVATE torc_flags torc_membership)
 torc_tests(placement torc_placement)
 torc_tests(storage torc_storage torc_rocks)
 torc_tests(daemon torc_start torc_ctl)
-# They compare the manual with the code.
-set_source_files_properties(daemon/main/config_test.cc daemon/node/base/conditions_test.cc
+# They compare the manual, or the list of rules, with the code.
+set_source_files_properties(daemon/main/config_test.cc daemon/node/base/conditions_test.cc scenarios/rule_list_test.cc
                             PROPERTIES COMPILE_DEFINITIONS TORC_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 torc_tests(scenarios torc_resp torc_simulator torc_gossip_simulator torc_ctl)
 
