@@ -17,6 +17,8 @@ namespace {
 // So many commands may wait however little memory the clients have left.
 constexpr size_t kEntriesMin = 16;
 
+static_assert(SessionLimits().first_answer_bytes == node::kSmallBytesMax, "more needs a permit");
+
 node::Reply unknown_at_stop() {
   return node::ErrorReply{node::ErrorReply::kTimeout, "outcome unknown: this daemon is stopping"};
 }
@@ -221,7 +223,7 @@ void Pipeline::count_running(int requests) {
 
 void Pipeline::submit(uint32_t sequence, bool has_next) {
   Entry& next = entry(sequence);
-  const size_t bytes_max = std::max(node::kSmallBytesMax, next.need.bytes);
+  const size_t bytes_max = std::max(limits_.first_answer_bytes, next.need.bytes);
   // Of writes, the last one counts.
   Entry& last = entry(sequence + next.sharers);
   auto& request = std::get<node::Request>(last.content);

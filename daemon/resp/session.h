@@ -29,6 +29,8 @@ struct SessionLimits {
   // are being read. One always is.
   size_t pause_bytes = 1024 * 1024;
   size_t output_bytes_max = 64 * 1024 * 1024;  // the connection is closed beyond this
+  // A value is first asked for with room for so many bytes. The simulator's values are smaller.
+  size_t first_answer_bytes = 16 * 1024;
 };
 
 // What holds instead for a client that has to log in first.
