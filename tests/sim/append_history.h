@@ -18,6 +18,11 @@ class AppendHistory {
     std::string key;
     std::string appended{};  // empty: it reads
     List read{};
+
+    // Its command.
+    List words() const {
+      return appended.empty() ? List{"LRANGE", key, "0", "-1"} : List{"RPUSH", key, appended};
+    }
   };
 
   // One that is neither ended nor refused may happen at any later time, or never.

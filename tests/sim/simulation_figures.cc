@@ -66,16 +66,17 @@ std::string SimulationFigures::to_string() const {
          " absent (" + n(gets_expired) + " expired); causal: " + n(causal_writes) + " writes, " +
          n(causal_reads) + " reads\n" + atomic.to_string() +
          "\ntransactions and their reads: " + n(transactions.done) + " answered, " +
-         n(transactions.refused) + " not" + "\njobs taken: " + n(jobs) +
-         "; flushes: " + n(flushes) + "\nnot answered so: " + n(unavailable) + " unavailable, " +
-         n(timeouts) + " timeouts, " + n(errors) + " errors, " + n(unknown) + " unknown\n" +
-         "faults: " + n(crashes) + " kills, " + n(stops) + " stops, " + n(mass_crashes) +
-         " of many at once, " + n(partitions) + " partitions, " + n(clogs) + " clogs, " +
-         n(pauses) + " pauses, " + n(clock_jumps) + " clock jumps, " + n(slow_disks) +
-         " slow disks, " + n(deaf) + " deaf to epochs\n" + "messages: " + n(messages) + " sent, " +
-         n(messages_lost) + " lost, " + n(messages_doubled) + " doubled; " + n(streams_broken) +
-         " streams broken, " + n(batches_lost) + " disk batches lost\n" + n(events) +
-         " events in " + n(simulated_ms / 1000) + " simulated seconds";
+         n(transactions.refused) + " not\n" + transactions.pipelines.to_string() +
+         "\njobs taken: " + n(jobs) + "; flushes: " + n(flushes) +
+         "\nnot answered so: " + n(unavailable) + " unavailable, " + n(timeouts) + " timeouts, " +
+         n(errors) + " errors, " + n(unknown) + " unknown\n" + "faults: " + n(crashes) +
+         " kills, " + n(stops) + " stops, " + n(mass_crashes) + " of many at once, " +
+         n(partitions) + " partitions, " + n(clogs) + " clogs, " + n(pauses) + " pauses, " +
+         n(clock_jumps) + " clock jumps, " + n(slow_disks) + " slow disks, " + n(deaf) +
+         " deaf to epochs\n" + "messages: " + n(messages) + " sent, " + n(messages_lost) +
+         " lost, " + n(messages_doubled) + " doubled; " + n(streams_broken) + " streams broken, " +
+         n(batches_lost) + " disk batches lost\n" + n(events) + " events in " +
+         n(simulated_ms / 1000) + " simulated seconds";
 }
 
 }  // namespace torc::sim

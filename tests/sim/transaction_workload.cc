@@ -35,7 +35,7 @@ void TransactionWorkload::think() {
     : dice < 15 ? audit(i)
     : dice < 30 ? append_and_read(i)
     : dice < 55 ? append_in_pipeline(i)
-    : dice < 70 ? use_flag(i)
+    : dice < 70 ? (!is_flag_busy_ && random_.coin() ? set_flag(i) : read_flag(i))
     : dice < 85 ? read_list(i, some_list())
                 : use_lease(i);
   });
@@ -93,13 +93,12 @@ std::string TransactionWorkload::some_list() {
 }
 
 pb::AtomicStep TransactionWorkload::list_step(const AppendHistory::Step& step, Words& keys) {
-  const Words words = step.appended.empty() ? Words{"LRANGE", step.key, "0", "-1"}
-                                            : Words{"RPUSH", step.key, step.appended};
+  const Words words = step.words();
   if (random_.chance(850'000)) {
     keys.push_back(step.key);
     return call_step(words);
   }
-  pb::AtomicStep script = script_step("return redis.call(unpack(ARGV))", {}, words);
+  pb::AtomicStep script = script_step(kCallScript, {}, words);
   script.set_is_read_only(step.appended.empty() && random_.coin());
   return script;
 }

@@ -11,8 +11,6 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <memory>
-#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -20,16 +18,19 @@
 #include "tests/sim/append_history.h"
 #include "tests/sim/calls.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/pipelines.h"
 
 namespace torc::sim {
 
 struct TransactionFigures {
   uint64_t done = 0;
   uint64_t refused = 0;  // or of unknown outcome
+  PipelineFigures pipelines{};
 
   void add(const TransactionFigures& other) {
     done += other.done;
     refused += other.refused;
+    pipelines.add(other.pipelines);
   }
 };
 
@@ -50,6 +51,7 @@ class TransactionWorkload {
   const TransactionFigures& figures() const { return figures_; }
 
  private:
+  static constexpr const char* kCallScript = "return redis.call(unpack(ARGV))";
   static constexpr size_t kAccounts = 5;
   static constexpr size_t kListsAtOnce = 4;
   static constexpr uint64_t kAppendsPerList = 16;  // about; then another takes its place
@@ -80,14 +82,12 @@ class TransactionWorkload {
   void read_list(size_t i, const std::string& key);
   void use_lease(size_t i);
 
-  struct Pipeline;
-  using Replies = std::vector<std::optional<node::Reply>>;
-  using PipelineThen = std::function<void(const Replies& replies, bool has_order)>;
-  uint64_t lives() const;
-  void send_pipeline(size_t i, std::vector<node::Request> requests, PipelineThen then);
-  void send_open(const std::shared_ptr<Pipeline>& pipeline);
+  SessionShape some_session_shape();
+  void send_pipeline(size_t i, std::vector<Pipelines::Command> commands, Pipelines::Then then);
+  Pipelines::Command list_command(const AppendHistory::Step& step, bool is_transaction);
   void append_in_pipeline(size_t i);
-  void use_flag(size_t i);
+  void set_flag(size_t i);
+  void read_flag(size_t i);
 
   Cluster& cluster_;
   const size_t clients_;
@@ -95,12 +95,12 @@ class TransactionWorkload {
   AppendHistory history_;
   uint64_t appends_ = 0;
   std::deque<Lease> leases_;
-  uint32_t last_connection_ = 1000;
   int64_t last_flag_ = 0;
   bool is_flag_busy_ = false;
   std::set<int64_t> flags_set_;
   std::set<int64_t> flags_without_job_;
   TransactionFigures figures_;
+  Pipelines pipelines_{cluster_, history_, figures_.pipelines};
   size_t running_ = 0;
   bool is_stopped_ = false;
 };

@@ -1,4 +1,6 @@
-// The pipelines of a TransactionWorkload, which it sends as a session does.
+// The pipelines of a TransactionWorkload.
+#include <algorithm>
+#include <array>
 #include <utility>
 
 #include "tests/sim/transaction_workload.h"
@@ -6,139 +8,111 @@
 namespace torc::sim {
 namespace {
 
-int64_t number_in(const node::Reply& reply) {
-  const auto& read = std::get<node::GetReply>(reply);
-  return read.found ? std::stoll(std::string(read.value())) : 0;
+using Answers = std::vector<Pipelines::Answer>;
+
+bool are_served(const Answers& answers, size_t commands) {
+  const auto is_served = [](const Pipelines::Answer& answer) { return answer.words.has_value(); };
+  return answers.size() == commands && std::ranges::all_of(answers, is_served);
 }
 
-void make_room(node::Request& request, size_t bytes) {
-  if (auto* const get = std::get_if<node::GetRequest>(&request)) get->bytes_max = bytes;
-  if (auto* const command = node::command_of(request)) command->set_returned_bytes_max(bytes);
+int64_t number_in(const Pipelines::Answer& answer) {
+  const std::string& value = answer.words->at(0);
+  return value == "nil" ? 0 : std::stoll(value);
+}
+
+Pipelines::Command set_command(const std::string& key, int64_t number) {
+  return {.key = key, .lines = {Words{"SET", key, std::to_string(number)}}};
+}
+
+Pipelines::Command get_command(const std::string& key) {
+  return {.key = key, .lines = {Words{"GET", key}}};
 }
 
 }  // namespace
 
-struct TransactionWorkload::Pipeline {
-  size_t node;
-  uint64_t lives;
-  std::vector<node::Request> requests;
-  PipelineThen then;
-  std::vector<std::optional<node::Reply>> replies{};  // none: the node has died
-  std::vector<size_t> open{};
-  size_t awaited = 0;
-  bool has_died = false;
-};
-
-uint64_t TransactionWorkload::lives() const {
-  uint64_t sum = 0;
-  for (size_t i = 0; i < cluster_.size(); ++i) sum += cluster_.node(i).life();
-  return sum;
+SessionShape TransactionWorkload::some_session_shape() {
+  SessionShape shape;
+  // Commands arrive while earlier ones run.
+  if (random_.chance(200'000)) {
+    shape.piece_bytes = static_cast<size_t>(random_.range(20, 150));
+    shape.piece_gap = Duration(random_.range(0, 2000));
+  }
+  // Or they wait for room in the pipeline.
+  if (random_.chance(100'000)) shape.limits.pipeline_max = static_cast<size_t>(random_.range(1, 3));
+  // Replies count as large.
+  if (random_.chance(300'000)) shape.limits.first_answer_bytes = random_.coin() ? 20 : 200;
+  return shape;
 }
 
-void TransactionWorkload::send_pipeline(size_t i, std::vector<node::Request> requests,
-                                        PipelineThen then) {
+void TransactionWorkload::send_pipeline(size_t i, std::vector<Pipelines::Command> commands,
+                                        Pipelines::Then then) {
   ++running_;
-  const auto pipeline =
-      std::make_shared<Pipeline>(i, lives(), std::move(requests), std::move(then));
-  pipeline->replies.resize(pipeline->requests.size());
-  for (size_t place = 0; place < pipeline->requests.size(); ++place) {
-    pipeline->open.push_back(place);
-    if (auto* const get = std::get_if<node::GetRequest>(&pipeline->requests[place]))
-      get->bytes_max = 200;
-  }
-  send_open(pipeline);
+  pipelines_.send(i, std::move(commands), some_session_shape(),
+                  [this, then = std::move(then)](const Answers& answers) {
+                    --running_;
+                    for (const Pipelines::Answer& answer : answers)
+                      ++(answer.words ? figures_.done : figures_.refused);
+                    if (then) then(answers);
+                    if (!is_stopped_) think();
+                  });
 }
 
-void TransactionWorkload::send_open(const std::shared_ptr<Pipeline>& pipeline) {
-  if (pipeline->open.empty() || pipeline->has_died) {
-    --running_;
-    // An owner that restarts forgets its holds.
-    pipeline->then(pipeline->replies, lives() == pipeline->lives);
-    if (!is_stopped_) think();
-    return;
+// A second key makes it a transaction. A script names another list than the one that it uses.
+Pipelines::Command TransactionWorkload::list_command(const AppendHistory::Step& step,
+                                                     bool is_transaction) {
+  const std::string spare = "spare" + std::to_string(random_.below(4));
+  std::vector<Words> lines{step.words()};
+  if (random_.chance(150'000)) {
+    Words script{step.appended.empty() && random_.coin() ? "EVAL_RO" : "EVAL", kCallScript,
+                 is_transaction ? "2" : "1", some_list()};
+    if (is_transaction) script.push_back(spare);
+    script.append_range(step.words());
+    lines = {script};
+  } else if (is_transaction) {
+    // The empty range adds no word to the reply.
+    lines = {Words{"MULTI"}, step.words(), Words{"LRANGE", spare, "1", "0"}, Words{"EXEC"}};
   }
-  std::vector<size_t> places = std::exchange(pipeline->open, {});
-  std::ranges::sort(places);
-  pipeline->awaited = places.size();
-  const uint32_t connection = ++last_connection_;
-  for (const size_t place : places) {
-    node::Request request = pipeline->requests[place];
-    node::chain_of(request)->has_next = place != places.back();
-    const auto on_reply = [this, pipeline, place](const node::Reply* reply) {
-      pipeline->has_died |= reply == nullptr;
-      if (const auto* const large = std::get_if<node::LargeReply>(reply))
-        make_room(pipeline->requests[place], 2 * large->bytes);
-      if (reply != nullptr && !node::is_final(*reply)) {
-        pipeline->open.push_back(place);
-      } else if (reply != nullptr) {
-        ++(std::holds_alternative<node::ErrorReply>(*reply) ? figures_.refused : figures_.done);
-        pipeline->replies[place] = *reply;
-      }
-      if (--pipeline->awaited == 0)
-        cluster_.queue().after({}, [this, pipeline] { send_open(pipeline); });
-    };
-    cluster_.submit(pipeline->node, std::move(request), on_reply, connection);
-  }
+  return {.key = step.key, .lines = std::move(lines), .step = step};
 }
 
 void TransactionWorkload::append_in_pipeline(size_t i) {
-  std::vector<AppendHistory::Step> asked;
-  std::vector<size_t> ids;
-  std::vector<node::Request> requests;
+  std::vector<Pipelines::Command> commands;
   const uint32_t appends_ppm = random_.chance(400'000) ? 0 : 600'000;
-  const bool of_transactions = random_.chance(400'000);
+  constexpr std::array<uint32_t, 6> kTransactionsPpm = {0, 0, 0, 500'000, 1'000'000, 1'000'000};
+  const uint32_t transactions_ppm = kTransactionsPpm.at(random_.below(kTransactionsPpm.size()));
   for (uint64_t count = 2 + random_.below(4); count > 0; --count) {
-    const std::string key = some_list();
-    const auto& step = asked.emplace_back(
-        key, random_.chance(appends_ppm) ? std::to_string(++appends_) : std::string());
-    ids.push_back(history_.begin({step}));
-    Words keys;
-    const pb::AtomicStep command = list_step(step, keys);
-    if (keys.empty()) keys.push_back(some_list());
-    if (of_transactions) keys.push_back("spare" + std::to_string(random_.below(4)));
-    requests.push_back(request_on(keys, {command}));
-    if (of_transactions && random_.chance(300'000))
-      node::command_of(requests.back())->set_returned_bytes_max(20);
+    const AppendHistory::Step step{
+        .key = some_list(),
+        .appended = random_.chance(appends_ppm) ? std::to_string(++appends_) : ""};
+    commands.push_back(list_command(step, random_.chance(transactions_ppm)));
   }
-  send_pipeline(i, std::move(requests), [this, asked, ids](const Replies& replies, bool has_order) {
-    std::optional<size_t> before;
-    for (size_t place = 0; place < ids.size(); ++place) {
-      if (!replies[place]) continue;
-      if (const auto* const error = std::get_if<node::ErrorReply>(&*replies[place])) {
-        if (error->code == node::ErrorReply::kUnavailable) history_.refuse(ids[place]);
-        continue;
-      }
-      AppendHistory::Step step = asked[place];
-      if (step.appended.empty()) step.read = list_in(*replies[place], 0);
-      history_.end(ids[place], {step});
-      if (before && has_order) history_.order(*before, ids[place]);
-      before = ids[place];
-    }
-  });
+  send_pipeline(i, std::move(commands), {});
 }
 
 // One writer at a time counts up "job" and then "ready", by blind writes.
-void TransactionWorkload::use_flag(size_t i) {
-  const auto all_served = [](const Replies& replies) {
-    return std::ranges::all_of(replies, [](const auto& reply) {
-      return reply && !std::holds_alternative<node::ErrorReply>(*reply);
-    });
-  };
-  if (!is_flag_busy_ && random_.coin()) {
-    is_flag_busy_ = true;
-    const int64_t number = ++last_flag_;
-    const std::string value = std::to_string(number);
-    return send_pipeline(i, {put_request("job", value), put_request("ready", value)},
-                         [=, this](const Replies& replies, bool has_order) {
-                           is_flag_busy_ = false;
-                           if (has_order && all_served(replies)) flags_set_.insert(number);
-                         });
-  }
-  send_pipeline(i, {get_request("ready"), get_request("job")},
-                [=, this](const Replies& replies, bool) {
-                  if (all_served(replies) && number_in(*replies[1]) < number_in(*replies[0]))
-                    flags_without_job_.insert(number_in(*replies[0]));
-                });
+void TransactionWorkload::set_flag(size_t i) {
+  is_flag_busy_ = true;
+  const int64_t number = ++last_flag_;
+  std::vector commands{set_command("job", number), set_command("ready", number)};
+  // The session makes one request of both, which must be the later one.
+  if (random_.chance(200'000)) commands.insert(commands.begin(), set_command("job", number - 1));
+  const size_t count = commands.size();
+  send_pipeline(i, std::move(commands), [this, number, count](const Answers& answers) {
+    is_flag_busy_ = false;
+    if (are_served(answers, count) && !answers[count - 2].is_excused) flags_set_.insert(number);
+  });
+}
+
+void TransactionWorkload::read_flag(size_t i) {
+  // The session makes one request of two reads in a row, too.
+  std::vector commands(random_.chance(200'000) ? 2 : 1, get_command("ready"));
+  commands.push_back(get_command("job"));
+  const size_t count = commands.size();
+  send_pipeline(i, std::move(commands), [this, count](const Answers& answers) {
+    if (!are_served(answers, count)) return;
+    const int64_t ready = number_in(answers[count - 2]);
+    if (number_in(answers.back()) < ready) flags_without_job_.insert(ready);
+  });
 }
 
 }  // namespace torc::sim

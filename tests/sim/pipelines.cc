@@ -1,0 +1,101 @@
+#include "tests/sim/pipelines.h"
+
+#include <memory>
+#include <utility>
+
+#include "daemon/node/base/text.h"
+#include "daemon/node/values/reply.h"
+
+namespace torc::sim {
+
+void PipelineFigures::add(const PipelineFigures& other) {
+  checked += other.checked;
+  excused += other.excused;
+  sessions.returned += other.sessions.returned;
+  sessions.large += other.sessions.large;
+  sessions.died += other.sessions.died;
+}
+
+std::string PipelineFigures::to_string() const {
+  using std::to_string;
+  return "pipelines: " + to_string(checked) + " checked for their order, " + to_string(excused) +
+         " excused, " + to_string(sessions.died) +
+         " died; sent again: " + to_string(sessions.returned) + " returned requests, " +
+         to_string(sessions.large) + " large ones";
+}
+
+void Pipelines::send(size_t i, std::vector<Command> commands, const SessionShape& shape,
+                     Then then) {
+  const auto sent = std::make_shared<Sent>(std::move(commands));
+  SimSession::Client client;
+  node::ReplyWriter writer(client.bytes, node::Protocol::kResp2);
+  for (const Command& command : sent->commands) {
+    sent->ids.push_back(command.step ? history_.begin({*command.step}) : 0);
+    for (const Words& line : command.lines) {
+      writer.array(line.size());
+      for (const std::string& word : line) writer.bulk(word);
+    }
+  }
+  client.on_reply = [this, sent](std::string_view reply, const std::set<std::string>& stuck_keys) {
+    on_reply(*sent, reply, stuck_keys);
+  };
+  client.on_end = [this, sent, then = std::move(then)](bool has_died) {
+    if (!has_died && sent->answers.size() < sent->commands.size()) fail("a reply is missing");
+    count(*sent);
+    then(sent->answers);
+  };
+  std::make_shared<SimSession>(SimSession::World{cluster_, stuck_writes_, figures_.sessions}, i,
+                               ++last_connection_, shape, std::move(client))
+      ->start();
+}
+
+void Pipelines::on_reply(Sent& sent, std::string_view reply,
+                         const std::set<std::string>& stuck_keys) {
+  const size_t place = sent.answers.size();
+  if (place == sent.commands.size()) return fail("a reply has no command");
+  const Command& command = sent.commands[place];
+  const auto fail_for_reply = [&] {
+    fail("a command on " + command.key + " is answered by " + node::printable(reply, 200));
+  };
+  if (++sent.lines_answered < command.lines.size()) {
+    if (reply != (sent.lines_answered == 1 ? "+OK\r\n" : "+QUEUED\r\n")) fail_for_reply();
+    return;
+  }
+  sent.lines_answered = 0;
+  Answer& answer = sent.answers.emplace_back();
+  if (reply.starts_with("-UNAVAILABLE")) {
+    if (command.step) history_.refuse(sent.ids[place]);
+  } else if (!reply.starts_with("-TIMEOUT")) {
+    if (reply.starts_with('-') || reply.contains("\n-")) return fail_for_reply();
+    // A read of the key goes with the stuck write, since it has seen that.
+    answer = {.words = words_in(reply), .is_excused = stuck_keys.contains(command.key)};
+    if (command.step) enter_into_history(sent);
+  }
+}
+
+void Pipelines::enter_into_history(const Sent& sent) {
+  const size_t place = sent.answers.size() - 1;
+  AppendHistory::Step step = *sent.commands[place].step;
+  if (step.appended.empty()) step.read = *sent.answers[place].words;
+  history_.end(sent.ids[place], {step});
+  for (size_t earlier = 0; earlier < place; ++earlier) {
+    const Answer& answer = sent.answers[earlier];
+    if (sent.commands[earlier].step && answer.words && !answer.is_excused)
+      history_.order(sent.ids[earlier], sent.ids[place]);
+  }
+}
+
+void Pipelines::count(const Sent& sent) {
+  size_t served = 0;
+  bool follows_excused = false;
+  bool is_excused = false;
+  for (const Answer& answer : sent.answers) {
+    if (!answer.words) continue;
+    ++served;
+    is_excused = follows_excused;
+    follows_excused |= answer.is_excused;
+  }
+  if (served >= 2) ++(is_excused ? figures_.excused : figures_.checked);
+}
+
+}  // namespace torc::sim
