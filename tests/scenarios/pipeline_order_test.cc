@@ -110,6 +110,17 @@ TEST_CASE("pipeline order: no other restart excuses a wrong order") {
   CHECK(story.figures().checked == 1);
 }
 
+// A defect of torc, with all rules on: B forgets its hold, C never had one, and they are a
+// majority. The manual's exception does not cover it, since the write has reached A.
+TEST_CASE("pipeline order: the check finds a forgotten hold whose write has reached one owner") {
+  OrderStory story;
+  story.begin_pipeline({kA});
+  story.restart(kB);
+  CHECK(story.look_without(kA) == "[2], []");
+  CHECK(story.finish_pipeline() == "[1], [1]");
+  CHECK(story.check().starts_with("no serial order"));
+}
+
 TEST_CASE("pipeline order: random runs check it, also of commands that are sent again") {
   SimulationOptions options;
   options.time = seconds(10);
