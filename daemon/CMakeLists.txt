@@ -68,10 +68,11 @@ endif()
 file(GLOB_RECURSE ctl_sources CONFIGURE_DEPENDS ctl/*.cc)
 file(GLOB line_sources ctl/help.cc ctl/main.cc ctl/offline_commands.cc)
 list(REMOVE_ITEM ctl_sources ${line_sources})
-torc_library(torc_ctl COLD SOURCES ${ctl_sources} node/base/glob.cc
+torc_library(torc_ctl COLD SOURCES ${ctl_sources}
              LINK torc_input torc_placement torc_password torc_rocks torc_node_proto torc_toml torc_version
                   PkgConfig::HIREDIS OpenSSL::SSL Threads::Threads nlohmann_json::nlohmann_json)
 
-add_executable(torc ${line_sources})
+# Of the core it needs one source. The tests link all of it.
+add_executable(torc ${line_sources} node/base/glob.cc)
 torc_unit(torc COLD)
 target_link_libraries(torc PRIVATE torc_ctl CLI11::CLI11)

@@ -479,6 +479,7 @@ void Node::Impl::on_state_ready() {
   ownership_.start(state_.ready_transition());
   agreement_.start(state_.agreement());
   if (state_.topology()) {
+    replica_.on_restart();
     keeper_.resume(*state_.topology());
   } else if (!config_.bootstrap && !config_.joins()) {
     runtime_.env.stop(ExitCode::kRefused, kNoClusterWords);

@@ -1,4 +1,4 @@
-// The simulator's check of the order of pipelines: what it excuses, and what it does not.
+// The order of a pipeline whose owners restart, as the simulator's check of pipelines judges it.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -52,7 +52,6 @@ class OrderStory : public WriteStory {
     CHECK_MESSAGE(verdict().clean(), verdict().message());
     return history_.check();
   }
-  const PipelineFigures& figures() const { return figures_; }
 
  private:
   Answer send(size_t i, const std::vector<AppendHistory::Step>& steps) {
@@ -76,49 +75,40 @@ class OrderStory : public WriteStory {
   Answer written_;
 };
 
+// B forgets its hold, C never had one, and they are a majority.
+TEST_CASE("pipeline order: an owner that restarts would show a later command first") {
+  for (const bool has_rule : {true, false}) {
+    for (const WriteStory::Members& reached : {WriteStory::Members{}, WriteStory::Members{kA}}) {
+      CAPTURE(has_rule);
+      CAPTURE(reached.size());
+      OrderStory story(has_rule ? node::RuleSet()
+                                : node::RuleSet::all_but(node::Rule::kDoubtRestarted));
+      story.begin_pipeline(reached);
+      story.restart(kB);
+      CHECK(story.look_without(kA) == "[2], []");
+      // With the rule, the look has kept the store out, and the client is told so.
+      CHECK(story.finish_pipeline() == (has_rule ? "(error), [1]" : "[1], [1]"));
+      CHECK(story.check().starts_with("no serial order") == !has_rule);
+    }
+  }
+}
+
 TEST_CASE(
-    "pipeline order: an owner that restarts while the write is stuck to both others excuses it") {
+    "pipeline order: a restart makes a read write only while an owner is missing, and not for "
+    "long") {
   OrderStory story;
-  story.begin_pipeline();
+  story.prepare("k", "v");
+  const auto stores_of_read = [&](const WriteStory::Members& missing) {
+    const uint64_t before = story.node(kB).metrics().replica_merges;
+    CHECK(story.run_without(missing, WriteStory::kY, get_request("k")) == "v");
+    story.run_for(milliseconds(100));
+    return story.node(kB).metrics().replica_merges - before;
+  };
   story.restart(kB);
-  CHECK(story.look_without(kA) == "[2], []");
-  CHECK(story.finish_pipeline() == "[1], [1]");
-  CHECK(story.check().empty());
-  CHECK(story.figures().excused == 1);
-  CHECK(story.figures().checked == 0);
-}
-
-TEST_CASE("pipeline order: no other restart excuses a wrong order") {
-  OrderStory story(node::RuleSet::all_but(node::Rule::kReadsWait));
-  SUBCASE("of a member that is no owner") {
-    story.begin_pipeline();
-    story.restart(WriteStory::kZ);
-  }
-  SUBCASE("of an owner, before the pipeline") {
-    story.restart(kB);
-    story.run_for(seconds(10));
-    story.begin_pipeline();
-  }
-  SUBCASE("of an owner, when the write has reached another") {
-    story.begin_pipeline({kA});
-    story.restart(kB);
-  }
-  CHECK(story.look_without(kA) == "[2], []");
-  CHECK(story.finish_pipeline() == "[1], [1]");
-  CHECK(story.check().starts_with("no serial order"));
-  CHECK(story.figures().excused == 0);
-  CHECK(story.figures().checked == 1);
-}
-
-// A defect of torc, with all rules on: B forgets its hold, C never had one, and they are a
-// majority. The manual's exception does not cover it, since the write has reached A.
-TEST_CASE("pipeline order: the check finds a forgotten hold whose write has reached one owner") {
-  OrderStory story;
-  story.begin_pipeline({kA});
-  story.restart(kB);
-  CHECK(story.look_without(kA) == "[2], []");
-  CHECK(story.finish_pipeline() == "[1], [1]");
-  CHECK(story.check().starts_with("no serial order"));
+  CHECK(stores_of_read({}) == 0);
+  CHECK(stores_of_read({kA}) == 1);
+  story.run_for(seconds(5));
+  CHECK(stores_of_read({kA}) == 0);
 }
 
 TEST_CASE("pipeline order: random runs check it, also of commands that are sent again") {
@@ -131,7 +121,7 @@ TEST_CASE("pipeline order: random runs check it, also of commands that are sent 
     CHECK_MESSAGE(result.outcome == Outcome::kClean, result.message);
     sums.add(result.figures.transactions.pipelines);
   }
-  CHECK(sums.checked > 20 * (sums.excused + 1));
+  CHECK(sums.checked > 20);
   CHECK(sums.sessions.returned > 0);
   CHECK(sums.sessions.large > 0);
   CHECK(sums.sessions.died > 0);

@@ -325,14 +325,6 @@ void Cluster::on_answer(size_t node, node::RequestId id, node::Reply reply) {
   found.mapped().sink(&reply);
 }
 
-void Cluster::on_process_started(size_t node) {
-  if (watch_starts) watch_starts(node);
-}
-
-void Cluster::on_sent(size_t node, const Address& to, const pb::Envelope& message) {
-  if (watch_sends) watch_sends(node, to, message);
-}
-
 void Cluster::on_epoch_spoken(size_t node, uint64_t epoch, uint64_t digest) {
   if (epoch == 0) return;
   const auto [known, fresh] = epochs_.emplace(epoch, digest);

@@ -134,9 +134,6 @@ class Cluster : private SimNodeHost {
   node::RequestId submit(size_t i, node::Request request, ReplySink sink, uint32_t connection = 0);
   // Gets the messages for subscribers.
   std::function<void(size_t node, uint32_t connection, const node::MessageReply&)> on_message;
-  // If set, they see each message that a daemon sends to another, and each start of a daemon.
-  std::function<void(size_t node, const Address& to, const pb::Envelope&)> watch_sends;
-  std::function<void(size_t node)> watch_starts;
   // The client goes away and hears nothing; false when it had its answer.
   bool abandon(node::RequestId id);
   // Asks and waits; nullopt when the node died with it.
@@ -165,8 +162,6 @@ class Cluster : private SimNodeHost {
   };
 
   void on_answer(size_t node, node::RequestId id, node::Reply reply) override;
-  void on_process_started(size_t node) override;
-  void on_sent(size_t node, const Address& to, const pb::Envelope& message) override;
   void on_epoch_spoken(size_t node, uint64_t epoch, uint64_t digest) override;
   void on_process_ended(size_t node, const std::string& reason) override;
   void on_data_lost(size_t node, const std::string& reason) override;

@@ -1,5 +1,6 @@
 #include "tests/sim/pipelines.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -10,7 +11,6 @@ namespace torc::sim {
 
 void PipelineFigures::add(const PipelineFigures& other) {
   checked += other.checked;
-  excused += other.excused;
   sessions.returned += other.sessions.returned;
   sessions.large += other.sessions.large;
   sessions.died += other.sessions.died;
@@ -18,10 +18,9 @@ void PipelineFigures::add(const PipelineFigures& other) {
 
 std::string PipelineFigures::to_string() const {
   using std::to_string;
-  return "pipelines: " + to_string(checked) + " checked for their order, " + to_string(excused) +
-         " excused, " + to_string(sessions.died) +
-         " died; sent again: " + to_string(sessions.returned) + " returned requests, " +
-         to_string(sessions.large) + " large ones";
+  return "pipelines: " + to_string(checked) + " checked for their order, " +
+         to_string(sessions.died) + " died; sent again: " + to_string(sessions.returned) +
+         " returned requests, " + to_string(sessions.large) + " large ones";
 }
 
 void Pipelines::send(size_t i, std::vector<Command> commands, const SessionShape& shape,
@@ -36,21 +35,19 @@ void Pipelines::send(size_t i, std::vector<Command> commands, const SessionShape
       for (const std::string& word : line) writer.bulk(word);
     }
   }
-  client.on_reply = [this, sent](std::string_view reply, const std::set<std::string>& stuck_keys) {
-    on_reply(*sent, reply, stuck_keys);
-  };
+  client.on_reply = [this, sent](std::string_view reply) { on_reply(*sent, reply); };
   client.on_end = [this, sent, then = std::move(then)](bool has_died) {
     if (!has_died && sent->answers.size() < sent->commands.size()) fail("a reply is missing");
-    count(*sent);
+    const auto is_served = [](const Answer& answer) { return answer.words.has_value(); };
+    if (std::ranges::count_if(sent->answers, is_served) >= 2) ++figures_.checked;
     then(sent->answers);
   };
-  std::make_shared<SimSession>(SimSession::World{cluster_, stuck_writes_, figures_.sessions}, i,
+  std::make_shared<SimSession>(SimSession::World{cluster_, figures_.sessions}, i,
                                ++last_connection_, shape, std::move(client))
       ->start();
 }
 
-void Pipelines::on_reply(Sent& sent, std::string_view reply,
-                         const std::set<std::string>& stuck_keys) {
+void Pipelines::on_reply(Sent& sent, std::string_view reply) {
   const size_t place = sent.answers.size();
   if (place == sent.commands.size()) return fail("a reply has no command");
   const Command& command = sent.commands[place];
@@ -67,8 +64,7 @@ void Pipelines::on_reply(Sent& sent, std::string_view reply,
     if (command.step) history_.refuse(sent.ids[place]);
   } else if (!reply.starts_with("-TIMEOUT")) {
     if (reply.starts_with('-') || reply.contains("\n-")) return fail_for_reply();
-    // A read of the key goes with the stuck write, since it has seen that.
-    answer = {.words = words_in(reply), .is_excused = stuck_keys.contains(command.key)};
+    answer.words = words_in(reply);
     if (command.step) enter_into_history(sent);
   }
 }
@@ -80,22 +76,9 @@ void Pipelines::enter_into_history(const Sent& sent) {
   history_.end(sent.ids[place], {step});
   for (size_t earlier = 0; earlier < place; ++earlier) {
     const Answer& answer = sent.answers[earlier];
-    if (sent.commands[earlier].step && answer.words && !answer.is_excused)
+    if (sent.commands[earlier].step && answer.words)
       history_.order(sent.ids[earlier], sent.ids[place]);
   }
-}
-
-void Pipelines::count(const Sent& sent) {
-  size_t served = 0;
-  bool follows_excused = false;
-  bool is_excused = false;
-  for (const Answer& answer : sent.answers) {
-    if (!answer.words) continue;
-    ++served;
-    is_excused = follows_excused;
-    follows_excused |= answer.is_excused;
-  }
-  if (served >= 2) ++(is_excused ? figures_.excused : figures_.checked);
 }
 
 }  // namespace torc::sim

@@ -18,8 +18,8 @@ constexpr std::array<const char*, node::kRules> kRuleNames = {
     "tell-purged", "close-first", "equal-garbage", "fence-repairs", "blind-asks", "promise-stores",
     "promise-blind", "read-agreed", "store-unless-agreed", "find-in-log", "find-base",
     "unknown-after-set", "floor", "repair-from-majority", "settle-merged", "ask-after-absent",
-    "end-is-written", "renew-in-time", "weak-apart", "hold-all", "reads-wait", "check-unchanged",
-    "retry-under-hold", "steady-reads",
+    "end-is-written", "renew-in-time", "weak-apart", "hold-all", "reads-wait",
+    "doubt-restarted", "check-unchanged", "retry-under-hold", "steady-reads",
     "prefer-bytes", "validate-written", "validate-read", "wait-for-decision", "abort-is-written",
     "keep-decision", "read-twice", "pages-first", "checkpoint-agreed", "fence-generation",
     "flush-is-held", "unknown-after-flush"};

@@ -92,7 +92,6 @@ void SimNode::start() {
   awake_since_ = world_.queue.now();
   disk_.power_on();
   world_.network.set_up(index_);
-  world_.host.on_process_started(index_);
   node_ = std::make_unique<node::Node>(config_, *this);
   node_->start(now());
   after_input();
@@ -367,7 +366,6 @@ bool SimNode::send(const Address& to, node::Channel channel, const pb::Envelope&
                                 message.gossip().topology_digest());
   }
   check_clock(message);
-  world_.host.on_sent(index_, to, message);
   self_ = message.from();
   std::string bytes;
   node::FrameWriter writer(bytes);

@@ -40,9 +40,6 @@ class SimNodeHost {
  public:
   virtual ~SimNodeHost() = default;
   virtual void on_answer(size_t node, node::RequestId id, node::Reply reply) = 0;
-  virtual void on_process_started(size_t node) = 0;
-  // Also if the message is then lost.
-  virtual void on_sent(size_t node, const Address& to, const pb::Envelope& message) = 0;
   // The node spoke of this epoch.
   virtual void on_epoch_spoken(size_t node, uint64_t epoch, uint64_t digest) = 0;
   // Its process ended, with whatever requests it had; `reason` is empty when it was killed or asked

@@ -43,11 +43,8 @@ void SimSession::send_piece_after(Duration delay) {
 }
 
 void SimSession::submit(node::RequestId id, node::Request&& request) {
-  const StuckWrites::Ticket ticket = world_.stuck_writes.begin(node_, request);
-  const auto sink = [this, self = shared_from_this(), id, ticket](const node::Reply* reply) {
-    const std::optional<std::string> stuck_key = world_.stuck_writes.end(ticket);
+  const auto sink = [this, self = shared_from_this(), id](const node::Reply* reply) {
     if (reply == nullptr) return turn_after({}, {});
-    if (stuck_key && node::is_final(*reply)) stuck_keys_.insert(*stuck_key);
     world_.figures.returned += std::holds_alternative<node::ReturnedReply>(*reply) ? 1 : 0;
     world_.figures.large += std::holds_alternative<node::LargeReply>(*reply) ? 1 : 0;
     turn_after({}, [this, id, kept = *reply] mutable { session_.on_reply(id, std::move(kept)); });
@@ -80,7 +77,7 @@ void SimSession::pass_output_on() {
   const std::string output = std::exchange(session_.output(), {});
   for (std::string_view rest = output; !rest.empty();) {
     const size_t size = size_of_first_reply(rest);
-    client_.on_reply(rest.substr(0, size), stuck_keys_);
+    client_.on_reply(rest.substr(0, size));
     rest.remove_prefix(size);
   }
   session_.on_output_taken();

@@ -7,13 +7,11 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 
 #include "daemon/resp/session.h"
 #include "tests/sim/cluster.h"
-#include "tests/sim/stuck_writes.h"
 
 namespace torc::sim {
 
@@ -34,13 +32,11 @@ class SimSession : public std::enable_shared_from_this<SimSession>, private resp
  public:
   struct World {
     Cluster& cluster;
-    StuckWrites& stuck_writes;
     SessionFigures& figures;
   };
   struct Client {
-    std::string bytes;  // whole commands
-    // Each reply in RESP2, with the keys whose writes have been stuck so far (StuckWrites).
-    std::function<void(std::string_view reply, const std::set<std::string>& stuck_keys)> on_reply;
+    std::string bytes;                                     // whole commands
+    std::function<void(std::string_view reply)> on_reply;  // in RESP2
     std::function<void(bool has_died)> on_end;
   };
 
@@ -69,7 +65,6 @@ class SimSession : public std::enable_shared_from_this<SimSession>, private resp
   resp::Budget budget_;
   resp::Session session_;
   size_t sent_bytes_ = 0;
-  std::set<std::string> stuck_keys_;
   bool has_ended_ = false;
 };
 

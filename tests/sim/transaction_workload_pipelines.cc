@@ -99,7 +99,7 @@ void TransactionWorkload::set_flag(size_t i) {
   const size_t count = commands.size();
   send_pipeline(i, std::move(commands), [this, number, count](const Answers& answers) {
     is_flag_busy_ = false;
-    if (are_served(answers, count) && !answers[count - 2].is_excused) flags_set_.insert(number);
+    if (are_served(answers, count)) flags_set_.insert(number);
   });
 }
 

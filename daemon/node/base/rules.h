@@ -41,6 +41,7 @@ enum class Rule : uint8_t {
   kWeakApart,           // a weak write never has the HLC of a ballot
   kHoldAll,             // a pipeline stores nothing before it holds all its keys
   kReadsWait,           // a read waits for a hold, and passes one that has lapsed only by a write
+  kDoubtRestarted,      // an owner that has just restarted cannot say that a key has no hold
   kCheckUnchanged,  // a key that a pipeline has not changed is released by a check of its promise
   kRetryUnderHold,  // a command of a pipeline runs again only if nothing has passed its hold
   kSteadyReads,     // reads count as one moment only if no key was written since
@@ -61,7 +62,7 @@ enum class Rule : uint8_t {
   kFlushIsHeld,        // a flush is answered once a majority of each partition's owners has it
   kUnknownAfterFlush,  // a retry behind a flush does not run again
 };
-constexpr uint8_t kRules = 47;
+constexpr uint8_t kRules = 48;
 
 class RuleSet {
  public:

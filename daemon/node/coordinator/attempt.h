@@ -97,6 +97,8 @@ class Attempt {
   void advance_asking();
   // False: nobody is left who is worth the wait.
   bool hears_others();
+  // Whether its holders would know of a pipeline that holds the key.
+  bool rules_out_hold(const Copy& copy) const;
   void conclude_read();
   void conclude_heal();
   // As in RunFacts.
@@ -213,8 +215,9 @@ class Attempt {
   uint64_t floor_lowest_ = 0;
   uint64_t time_lowest_ = 0;  // UINT64_MAX: none knows the time
 
-  ReplicaSet unsteady_ = 0;  // as their ReplyHead says
-  bool is_steady_ = false;   // its read
+  ReplicaSet unsteady_ = 0;   // as their ReplyHead says
+  ReplicaSet restarted_ = 0;  // as their BatchReply says
+  bool is_steady_ = false;    // its read
 
   std::shared_ptr<WriteGroup> group_;  // until its moment has come
   Run held_run_;

@@ -29,7 +29,7 @@ void Attempt::ask_first(Wanted wanted) {
   closed_highest_ = 0;
   room_ = runtime_.config.summary_bytes_min;
   whole_ = wanted == Wanted::kWhole ? round_.all() : 0;
-  fetched_ = fetching_ = unsteady_ = 0;
+  fetched_ = fetching_ = unsteady_ = restarted_ = 0;
   if (mode_ == Mode::kRead) {
     // One owner sends the value. A client with a permit knows that it is large.
     if (const auto* const get = commands_.front().as<GetRequest>())
@@ -95,6 +95,7 @@ void Attempt::take_record(uint32_t owner, const ReplyHead& head, std::string_vie
   }
   round_.answered |= bit;
   if (head.is_unsteady != 0) unsteady_ |= bit;
+  if (reply.may_lack_holds() && runtime_.keeps(Rule::kDoubtRestarted)) restarted_ |= bit;
   closed_lowest_ = std::min(closed_lowest_, reply.closed());
   closed_highest_ = std::max(closed_highest_, reply.closed());
   floor_lowest_ = std::min(floor_lowest_, reply.expiry_floor());
@@ -125,6 +126,12 @@ bool Attempt::hears_others() {
   return round_.awaited() != 0 && !is_late_;
 }
 
+bool Attempt::rules_out_hold(const Copy& copy) const {
+  // If all owners have it, those that have lost a hold refuse its store, and are a majority.
+  return (copy.holders & restarted_) == 0 || copy.holders == round_.all() ||
+         round_.majority().is_met_by(copy.holders & ~restarted_);
+}
+
 void Attempt::conclude_read() {
   assert(!ballot_ && locked_ == 0);
   const bool is_weak = !quorum_.are_majorities() || !runtime_.keeps(Rule::kReadAgreed) ||
@@ -134,7 +141,8 @@ void Attempt::conclude_read() {
   Copy* held = is_weak || level_.kind != Level::kQuorum
                    ? &copies_.newest(round_.compared(), runtime_.keeps(Rule::kPreferBytes))
                    : copies_.held_by(majority);
-  if (held == nullptr || (!is_weak && !majority.is_met_by(held->holders))) {
+  if (held == nullptr ||
+      (!is_weak && !(majority.is_met_by(held->holders) && rules_out_hold(*held)))) {
     if (!hears_others()) go_on_with_ballot();
     return;
   }
@@ -232,7 +240,7 @@ void Attempt::conclude_ask() {
   if (!record.lock.empty()) return pass_intent(base, known);
   if (!look_up_sent(record)) return;
   // Else another record, or an earlier store of these commands, could yet win.
-  const bool is_settled = is_enough(base.holders) &&
+  const bool is_settled = is_enough(base.holders) && rules_out_hold(base) &&
                           (unsteady_ == 0 || !runtime_.keeps(Rule::kReadsWait)) &&
                           (sent_.empty() || record.version.hlc >= sent_.back().ballot);
   known.must_store = !is_settled && runtime_.keeps(Rule::kStoreUnlessAgreed);

@@ -115,6 +115,8 @@ void Reader::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
   reply.set_writes(promises_.writes());
   reply.set_expiry_floor(pending.expiry_floor);
   reply.set_expiry_time(expiry_.now_ms().value_or(0));
+  reply.set_may_lack_holds(restarted_at_ &&
+                           pending.since - *restarted_at_ < request_timeout(*cluster_.view));
   answers.send(runtime_, cluster_, pending.asker, std::move(reply), std::move(pending.permit));
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -37,6 +38,9 @@ class Reader final : public Part {
         ownership_(ownership),
         guard_(guard),
         promises_(promises) {}
+
+  // The holds of the last process are lost. Replies say so while their pipelines may still run.
+  void on_restart() { restarted_at_ = runtime_.now.at; }
 
   bool has_room() const { return keys_ < runtime_.config.replica_requests_max; }
   // REQUIRES: submit() follows before the input ends, and before a key of another asker.
@@ -74,6 +78,7 @@ class Reader final : public Part {
   const Ownership& ownership_;
   DiskGuard& guard_;
   const Promises& promises_;
+  std::optional<Instant> restarted_at_;
   storage::ReadRecords added_;
   std::vector<Question> added_heads_;
   SlotTable<Pending, 32, Runtime::kCookieBits> pending_;

@@ -40,6 +40,7 @@ class Replica final : public Part {
   // The clock has passed promises that this daemon does not know: those of its last process, or of
   // the owners whose place it has taken.
   void forget_promises() { promises_.raise_floor(runtime_.hlc.read(0)); }
+  void on_restart() { reader_.on_restart(); }
   void on_flush() { promises_.count_all_as_written(runtime_.hlc.read(0)); }
 
   // `permit`: under which a large one has come. REQUIRES: the view is set.
