@@ -65,10 +65,14 @@ runtime_folder() {
   realpath "$(dirname "$("$(sed -n 's/^CMAKE_CXX_COMPILER:[A-Z]*=//p' "$build_dir/CMakeCache.txt")" -print-file-name=libstdc++.so.6)")"
 }
 
-# check_names_no_build FOLDER: of the programs and their runtime below it.
-# shellcheck disable=SC2154
-check_names_no_build() {
+# check_run_path PREFIX: of the programs and their runtime.
+check_run_path() {
   check_is "the programs look for libraries only beside themselves" $'$ORIGIN/../lib/torc\n$ORIGIN/../lib/torc' \
     sed -nE 's/.*\((RPATH|RUNPATH)\).*\[(.*)]/\2/p' <(readelf --dynamic "$1"/bin/torc{,d} "$1"/lib/torc/*)
+}
+# check_names_no_build PREFIX: for stripped programs, since debug information names the sources.
+# shellcheck disable=SC2154
+check_names_no_build() {
+  check_run_path "$1"
   check_exit "no file names the tree or the compiler's folder" 1 grep -rlF -e "$root/" -e "$(runtime_folder)" "$1"
 }
