@@ -14,7 +14,7 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 struct BatchStory : Story {
-  BatchStory() {
+  explicit BatchStory(ClusterOptions options = {}) : Story(std::move(options)) {
     form();
     run_for(seconds(5));  // the clocks are compared
     REQUIRE(set(0, "k", "v") == "OK");
@@ -107,7 +107,8 @@ TEST_CASE("batches: a silent owner costs a read some milliseconds, and is then a
 }
 
 TEST_CASE("batches: a key whose owners differ is stored again, and the others are only read") {
-  BatchStory story;
+  constexpr std::chrono::hours kNoRepair(1);
+  BatchStory story({.repair = {.pass_interval = kNoRepair, .settle_time = kNoRepair}});
   story.isolate(0);
   REQUIRE(story.set(1, "missed", "v") == "OK");
   story.crash(1);  // with its hint
@@ -115,6 +116,7 @@ TEST_CASE("batches: a key whose owners differ is stored again, and the others ar
   story.heal_network();
   story.start(2);
   REQUIRE(story.run_until([&] { return story.read(0, "k") == "v"; }, seconds(3)));
+  story.run_for(Cluster::kRequestTimeout);  // until then, reads doubt the one that has restarted
   const node::NodeMetrics before = story.node(0).metrics();
   CHECK(story.together({get_request("missed"), get_request("k")}) ==
         std::vector<std::string>(2, "v"));

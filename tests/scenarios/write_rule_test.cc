@@ -151,6 +151,7 @@ TEST_CASE("write rules: merged copies would show a SET that an INCR then passes 
     story.heal_network();
     story.start_all();
     story.settle();
+    story.run_for(Cluster::kRequestTimeout);  // until then, reads doubt those that have restarted
     plan_and_commit(story, kA, {.weights = {{"n4", 1}, {"n5", 1}}, .replication = 5});
     story.settle();
     return Answers{story.run_without({second, last}, kZ, get_request("k")),
