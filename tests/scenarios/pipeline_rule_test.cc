@@ -26,6 +26,28 @@ TEST_CASE("pipeline rules: a key that is stored before all are held would show t
       });
 }
 
+TEST_CASE("pipeline rules: a large store would outlast the doubt about a restarted holder") {
+  const auto tell = [](WriteStory& story) {
+    story.hold_if(kX, [](size_t owner, const Entry& entry) {
+      return owner == WriteStory::kC && entry.key == kJob && !carries_record(entry.head.verb);
+    });
+    story.network().config().stream_bytes_per_ms = 400;
+    const auto sent = story.begin_all(
+        kX, {put_request(kJob, std::string(4'000'000, 'v')), put_request("ready", "1")});
+    story.run_for(milliseconds(100));
+    story.crash(WriteStory::kB);
+    story.start(WriteStory::kB);
+    story.run_for(Cluster::kRequestTimeout + milliseconds(1000));
+    story.hold_all(kY, {WriteStory::kA});
+    std::vector seen{story.read(kY, "ready"), story.read(kY, kJob)};
+    story.run_for(4 * Cluster::kRequestTimeout);
+    seen.push_back(*sent[0]);
+    return seen;
+  };
+  check_needed(Rule::kDoubtRestarted, {"1, (nothing), TIMEOUT", "1, (nothing), OK"}, tell,
+               ClusterOptions().promise_slots, std::chrono::hours(1), node::kSmallBytesMax);
+}
+
 TEST_CASE("pipeline rules: a store that is late would follow a read that has missed it") {
   Rule rule = Rule::kReadsWait;
   SUBCASE("since the read has not waited") {}

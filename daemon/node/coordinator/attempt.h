@@ -138,6 +138,8 @@ class Attempt {
   void leave_group();
   // False: the owners have changed so far that reads can have missed it.
   bool has_kept_hold();
+  // Those that must take the store, too, to show that they have kept the hold.
+  ReplicaSet doubted_holders() const;
   void fail_in_order();
 
   // ---- Store

@@ -89,6 +89,13 @@ bool Attempt::has_kept_hold() {
   return round_.majority().of_old().is_met_by(holders);
 }
 
+// A large value can outlast the time for which readers doubt an owner that has restarted.
+ReplicaSet Attempt::doubted_holders() const {
+  const bool is_doubt_over = held_by_ != 0 && runtime_.keeps(Rule::kDoubtRestarted) &&
+                             now() - began_ > request_timeout(*context_.cluster.view);
+  return is_doubt_over ? held_by_ & ~round_.answered : 0;
+}
+
 void Attempt::fail_in_order() {
   fail({ErrorReply::kTimeout, "other commands have passed its pipeline on this key"});
 }

@@ -248,6 +248,10 @@ void Attempt::store(ReplicaSet owners) {
 void Attempt::advance_storing() {
   if (is_enough(round_.answered)) {
     if (heal() != nullptr) return end_heal(round_.answered);
+    if (const ReplicaSet doubted = doubted_holders()) {
+      if ((doubted & round_.awaited()) == 0) fail_in_order();
+      return;
+    }
     note_missed();
     if (mode_ == Mode::kWeak && commands_.front().as<CausalPutRequest>() != nullptr &&
         !round_.majority().is_met_by(round_.answered)) {
