@@ -35,6 +35,14 @@ torc_library(torc_password SOURCES password.cc LINK OpenSSL::Crypto absl::string
 # The files of settings and of users.
 torc_library(torc_toml COLD SOURCES input/toml_text.cc LINK torc_input tomlplusplus::tomlplusplus)
 
+# The tool, apart from its command line so that tests can reach it. Large units stand first, so that the cores end together.
+file(GLOB_RECURSE ctl_sources CONFIGURE_DEPENDS ctl/*.cc)
+file(GLOB line_sources ctl/help.cc ctl/main.cc ctl/offline_commands.cc)
+list(REMOVE_ITEM ctl_sources ${line_sources})
+torc_library(torc_ctl COLD SOURCES ${ctl_sources}
+             LINK torc_input torc_placement torc_password torc_rocks torc_node_proto torc_toml torc_version
+                  PkgConfig::HIREDIS OpenSSL::SSL Threads::Threads nlohmann_json::nlohmann_json)
+
 # The shell: sockets, threads, clocks and files.
 file(GLOB_RECURSE shell_sources CONFIGURE_DEPENDS shell/*.cc)
 # The live page is a file of its own, and a part of the program.
@@ -64,15 +72,7 @@ if(NOT TORC_ASAN AND NOT TORC_TSAN)
   target_link_libraries(torcd PRIVATE PkgConfig::JEMALLOC)
 endif()
 
-# The tool, apart from its command line so that tests can reach it.
-file(GLOB_RECURSE ctl_sources CONFIGURE_DEPENDS ctl/*.cc)
-file(GLOB line_sources ctl/help.cc ctl/main.cc ctl/offline_commands.cc)
-list(REMOVE_ITEM ctl_sources ${line_sources})
-torc_library(torc_ctl COLD SOURCES ${ctl_sources}
-             LINK torc_input torc_placement torc_password torc_rocks torc_node_proto torc_toml torc_version
-                  PkgConfig::HIREDIS OpenSSL::SSL Threads::Threads nlohmann_json::nlohmann_json)
-
-# Of the core it needs one source. The tests link all of it.
+# The tool needs one source of the core. The tests link all of that.
 add_executable(torc ${line_sources} node/base/glob.cc)
 torc_unit(torc COLD)
 target_link_libraries(torc PRIVATE torc_ctl CLI11::CLI11)

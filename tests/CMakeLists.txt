@@ -94,6 +94,9 @@ target_link_libraries(placement_golden PRIVATE torc_flags torc_placement)
 find_program(TORC_CLANG clang++-22)
 if(TORC_CLANG)
   file(GLOB placement_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/placement/*.cc)
+  # It would take the standard library of Debian's GCC.
+  execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-libgcc-file-name OUTPUT_VARIABLE libgcc COMMAND_ERROR_IS_FATAL ANY)
+  cmake_path(GET libgcc PARENT_PATH gcc_folder)
   set(golden_objects)
   set(golden_libraries protobuf::libprotobuf PkgConfig::XXHASH absl::strings OpenSSL::Crypto ZLIB::ZLIB)
   # Where the build has found them; the compiler's own folders must keep their order.
@@ -106,7 +109,7 @@ if(TORC_CLANG)
     add_custom_command(
       OUTPUT ${object}
       COMMAND ${CMAKE_COMMAND} -E make_directory ${CMAKE_CURRENT_BINARY_DIR}/golden_clang
-      COMMAND ${TORC_CLANG} -std=c++23 -O0 -I${PROJECT_SOURCE_DIR} "-isystem$<JOIN:${golden_includes},;-isystem>"
+      COMMAND ${TORC_CLANG} --gcc-install-dir=${gcc_folder} -std=c++23 -O0 -I${PROJECT_SOURCE_DIR} "-isystem$<JOIN:${golden_includes},;-isystem>"
               -MD -MF ${object}.d -c ${source} -o ${object}
       DEPENDS ${source} torc_placement_proto
       DEPFILE ${object}.d

@@ -41,10 +41,11 @@ endfunction()
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME programs)
 set(private lib/torc)
 file(RELATIVE_PATH run_path ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_PREFIX}/${private})
-set(run_path $ORIGIN/${run_path})
+set(run_path $ORIGIN/${run_path} ${CMAKE_INSTALL_RPATH})
 # CMake would replace only its own part of a run path, and leave what the compiler and the link options have added. So
 # the programs are linked with room for it, and the whole is set while installing.
-set_target_properties(torcd torc PROPERTIES INSTALL_RPATH ${run_path} BUILD_WITH_INSTALL_RPATH ON)
+set_target_properties(torcd torc PROPERTIES INSTALL_RPATH "${run_path}" INSTALL_RPATH_USE_LINK_PATH ON BUILD_WITH_INSTALL_RPATH ON)
+list(JOIN run_path : run_path)
 install(TARGETS torcd torc)
 install(CODE "
   get_filename_component(programs \"${CMAKE_INSTALL_BINDIR}\" ABSOLUTE BASE_DIR \"\${CMAKE_INSTALL_PREFIX}\")

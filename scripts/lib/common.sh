@@ -23,6 +23,9 @@ esac
 # Said here, since every script that runs our programs comes by.
 if [[ $preset == tsan ]]; then export TSAN_OPTIONS=${TSAN_OPTIONS:-suppressions=$root/scripts/lib/tsan.supp}; fi
 
+# Clang would take the standard library of Debian's GCC.
+if [[ $preset == fuzz ]]; then CXXFLAGS="--gcc-install-dir=$(dirname "$(c++ -print-libgcc-file-name)")" && export CXXFLAGS; fi
+
 say() { echo "$*" >&2; }
 die() { say "$script_name: $*"; exit 1; }
 usage_error() { say "$script_name: $* ($script_name --help)"; exit 2; }

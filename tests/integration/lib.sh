@@ -223,7 +223,7 @@ start_inside() {
 # Goes before a command that needs the real root.
 as_root=()
 # shellcheck disable=SC2034
-[[ $EUID -eq 0 ]] || as_root=(sudo --non-interactive --preserve-env)
+[[ $EUID -eq 0 ]] || as_root=(sudo --non-interactive --preserve-env env "PATH=$PATH")
 
 # start_stand_ins PORT=DIR...: as stand_in; they run until stop_stand_ins.
 start_stand_ins() {

@@ -13,20 +13,21 @@
 namespace torc::shell::clocks_test {
 namespace {
 
-// For this process alone: a time namespace in which the machine was suspended for an hour.
+// For this process alone, the machine was suspended for an hour. REQUIRES: it has made a time
+// namespace.
 bool suspend_for_an_hour() {
   constexpr std::string_view kOffset = "boottime 3600 0";
-  return unshare(CLONE_NEWUSER | CLONE_NEWTIME) == 0 &&
-         write(open("/proc/self/timens_offsets", O_WRONLY), kOffset.data(), kOffset.size()) > 0 &&
+  return write(open("/proc/self/timens_offsets", O_WRONLY), kOffset.data(), kOffset.size()) > 0 &&
          setns(open("/proc/self/ns/time_for_children", O_RDONLY), CLONE_NEWTIME) == 0;
 }
 
 TEST_CASE("clocks: the time of a suspend counts") {
-  enum { kCounts, kStoodStill, kNoNamespace };
+  enum { kCounts, kStoodStill, kNotSuspended, kNoNamespace };
   const Instant before = monotonic_now();
   const pid_t child = fork();
   if (child == 0) {
-    if (!suspend_for_an_hour()) _exit(kNoNamespace);
+    if (unshare(CLONE_NEWUSER | CLONE_NEWTIME) != 0) _exit(kNoNamespace);
+    if (!suspend_for_an_hour()) _exit(kNotSuspended);
     _exit(monotonic_now() - before >= std::chrono::hours(1) ? kCounts : kStoodStill);
   }
   int status = 0;
