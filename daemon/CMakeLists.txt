@@ -3,16 +3,16 @@ torc_protobuf(torc_node_proto PROTOS node/base/atomic.proto node/base/copies.pro
                       node/base/peer.proto node/base/plan.proto node/base/pubsub.proto
                       node/base/transition.proto node/identity/identity.proto node/moves/copy_state.proto node/repair/hints.proto
                LINK torc_membership_proto)
-# Its rooms are three units: values, the cluster, and the rest, which serves requests.
+# Its rooms are three units: the cluster, values, and the rest, which serves requests.
 set(node_libraries torc_input torc_membership torc_placement torc_storage torc_node_proto
                    nlohmann_json::nlohmann_json OpenSSL::Crypto PkgConfig::LUA)
 file(GLOB_RECURSE request_sources CONFIGURE_DEPENDS node/*.cc)
 file(GLOB_RECURSE value_sources CONFIGURE_DEPENDS node/values/*.cc)
 file(GLOB cluster_sources CONFIGURE_DEPENDS node/epochs/*.cc node/health/*.cc node/identity/*.cc node/operators/*.cc)
 list(REMOVE_ITEM request_sources ${value_sources} ${cluster_sources})
-torc_library(torc_node SOURCES ${request_sources} LINK ${node_libraries})
+torc_library(torc_node COLD SOURCES ${cluster_sources} LINK ${node_libraries})
+torc_part(torc_node requests SOURCES ${request_sources} LINK ${node_libraries})
 torc_part(torc_node values SOURCES ${value_sources} LINK ${node_libraries})
-torc_part(torc_node cluster COLD SOURCES ${cluster_sources} LINK ${node_libraries})
 
 # Readers for what people type and save, for the daemon and the tool.
 file(GLOB input_sources CONFIGURE_DEPENDS input/*.cc)
@@ -65,8 +65,9 @@ list(FILTER start_sources EXCLUDE REGEX "/main\\.cc$")
 torc_library(torc_start COLD SOURCES ${start_sources} LINK torc_shell torc_toml torc_version CLI11::CLI11)
 
 add_executable(torcd main/main.cc)
-torc_unit(torcd COLD)
-target_link_libraries(torcd PRIVATE torc_start)
+# Of a template that several units have, the linker takes the first copy, so that must not be a cold unit's.
+torc_unit(torcd)
+target_link_libraries(torcd PRIVATE torc_storage torc_rocks torc_node_proto torc_resp torc_shell torc_node torc_start)
 # Most of what a daemon allocates is small and freed soon; sanitizers bring their own allocator.
 if(NOT TORC_ASAN AND NOT TORC_TSAN)
   target_link_libraries(torcd PRIVATE PkgConfig::JEMALLOC)

@@ -91,7 +91,8 @@ function(torc_library name)
   target_link_libraries(${name} PUBLIC ${ARG_LINK})
 endfunction()
 
-# torc_part(LIBRARY NAME [COLD] SOURCES ... LINK ...): a further unit of that library, as the target LIBRARY_NAME.
+# torc_part(LIBRARY NAME [COLD] SOURCES ... LINK ...): a further unit of that library, as the target LIBRARY_NAME. It
+# is linked before the library's own.
 function(torc_part library name)
   cmake_parse_arguments(ARG "" "" "SOURCES;LINK" ${ARGN})
   add_library(${library}_${name} OBJECT ${ARG_SOURCES})

@@ -1,5 +1,5 @@
 # libFuzzer targets, built with the preset `fuzz` only; scripts/fuzz builds and runs them.
-foreach(library torc_membership torc_membership_proto torc_node torc_node_values torc_node_cluster torc_node_proto torc_resp torc_storage)
+foreach(library torc_membership torc_membership_proto torc_node torc_node_values torc_node_requests torc_node_proto torc_resp torc_storage)
   target_compile_options(${library} PRIVATE -fsanitize=fuzzer-no-link)
 endforeach()
 
