@@ -3,8 +3,12 @@
 if(PROJECT_IS_TOP_LEVEL)
   find_program(CCACHE ccache)
   if(CCACHE)
+    # It keeps precompiled headers only if it knows that "c++" is GCC.
+    if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+      set(compiler_type CCACHE_COMPILERTYPE=gcc)
+    endif()
     set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1
-                                        CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE})
+                                        CCACHE_SLOPPINESS=pch_defines,time_macros ${compiler_type} ${CCACHE})
   endif()
   # No object names the checkout, so all checkouts and worktrees share one cache.
   add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}=..)
