@@ -178,12 +178,14 @@ std::expected<Client, std::string> Client::connect_to(const Endpoint& endpoint,
     redisSetTimeout(client.context_.get(), {kConnectTimeoutS, 0});
   }
   // The Redis protocol skips an empty line. An HTTP server waits for one before it answers.
-  client.append_bytes(format_command({"PING"}) + "\r\n");
+  // After TORC.CONSISTENCY a daemon answers UNAVAILABLE, key by key, and keeps the connection.
+  client.append_bytes(format_command({"PING"}) + "\r\n" + format_command({"TORC.CONSISTENCY"}));
   const Reply pong = client.next_reply();
   if (!pong && client.context_->err == REDIS_ERR_EOF)
     return failed("it closes the connection at once: is this the HTTP port, or a port for TLS?");
   if (!pong) return failed(failure_of(*client.context_, client.tls_));
   if (pong->type == REDIS_REPLY_ERROR) return failed(text_of(*pong));
+  if (!client.next_reply()) return failed(failure_of(*client.context_, client.tls_));
   redisSetTimeout(client.context_.get(), {kAnswerTimeoutS, 0});
   if (credentials.database.value_or(0) != 0) {
     const std::string number = std::to_string(*credentials.database);

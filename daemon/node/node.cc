@@ -205,8 +205,9 @@ void Node::Impl::on_info(RequestId id, InfoRequest request) {
   const bool counts = shows_keys(request) && is_member() && cluster_.dismissal == nullptr;
   const bool is_glance = !names_keys(request);
   auto tell = [this, id, info = std::move(request)](const std::optional<storage::KeyTally>& keys) {
+    const bool is_loading = unready().is_loading || runtime_.metrics.is_cut_off();
     runtime_.env.answer(id, TextReply{info_text(runtime_, cluster_, time_, metrics(), started_,
-                                                info, unready().is_loading, keys)});
+                                                info, is_loading, keys)});
   };
   counts ? status_.count_keys(is_glance, std::move(tell)) : tell(std::nullopt);
 }

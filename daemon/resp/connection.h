@@ -46,6 +46,7 @@ struct Connection {
   std::string_view client_verb{};  // of its last CLIENT command; a literal
   uint64_t random = 0;             // the state of node::next_random(); 0: not yet seeded
   node::Database database = 0;
+  bool has_used_levels = false;  // by TORC.CONSISTENCY
 
   std::string stored_key(std::string_view name) const {
     return storage::stored_key(database, name);

@@ -127,12 +127,14 @@ void Pipeline::enqueue(Entry& added, node::Request&& request, size_t bytes) {
     bytes += static_cast<size_t>(command->steps_size()) * node::AtomicRequest::kStepBytes;
   request_bytes_ += added.request_bytes = bytes;
   added.state = State::kReady;
+  added.only_reads =
+      command != nullptr
+          ? node::only_reads(*command)
+          : node::is_one_of<node::GetRequest, node::ScanRequest, node::KeysRequest>(request);
   if (std::holds_alternative<node::TransactionRequest>(request)) {
     added.sort = Sort::kTransaction;
   } else if (node::chain_of(request) != nullptr) {
-    const bool reads = command != nullptr ? node::only_reads(*command)
-                                          : std::holds_alternative<node::GetRequest>(request);
-    added.sort = reads ? Sort::kRead : Sort::kWrite;
+    added.sort = added.only_reads ? Sort::kRead : Sort::kWrite;
   } else {
     added.need = need_of(request, budget_);
     added.may_need_permit |= added.need.of != nullptr;
@@ -145,7 +147,7 @@ void Pipeline::enqueue(Entry& added, node::Request&& request, size_t bytes) {
 // ---- How requests begin
 
 void Pipeline::start() {
-  if (running_ > 0 || empty() || entry(head_).state != State::kReady) return;
+  if (running_ > 0 || empty() || entry(head_).state != State::kReady || burst_.refusal()) return;
   if (is_broken()) return give_up();
   if (std::exchange(waits_for_client_, !may_start(head_))) timer_.restart();
   is_blocked_ = entry(head_).sort == Sort::kBlocking;
@@ -348,6 +350,9 @@ void Pipeline::complete(uint32_t sequence, node::Reply&& reply) {
   count_running(-1);
   request_bytes_ -= done.request_bytes;
   waiting_bytes_ += bytes_of(reply);
+  // A daemon answers INFO in any state, and the questions of a transaction end with it.
+  if (done.rendering != Rendering::kVerbatim && done.rendering != Rendering::kQuestion)
+    burst_.on_reply(reply, done.only_reads);
   done.content.emplace<node::Reply>(std::move(reply));
   if (done.permit.bytes() != 0) {
     running_permit_bytes_ -= done.permit.bytes();
@@ -360,14 +365,20 @@ void Pipeline::complete(uint32_t sequence, node::Reply&& reply) {
 }
 
 void Pipeline::give_up() {
+  const std::optional<node::Reply> loading = turns_client_away() ? burst_.refusal() : std::nullopt;
+  burst_.keep_client();
   for (uint32_t sequence = head_; sequence != end(); ++sequence) {
     Entry& open = entry(sequence);
-    if (open.state == State::kDone) continue;
-    // Other keys of its command may have been written.
-    const bool may_be_done = open.state == State::kRunning || is_part(open.rendering);
-    open.content = may_be_done ? unknown_at_stop() : refused_at_stop();
-    open.state = State::kDone;
-    open.permit = {};
+    if (open.state != State::kDone) {
+      // Other keys of its command may have been written.
+      const bool may_be_done = open.state == State::kRunning || is_part(open.rendering);
+      open.content = may_be_done ? unknown_at_stop() : refused_at_stop();
+      open.state = State::kDone;
+      open.permit = {};
+    }
+    auto* const reply = std::get_if<node::Reply>(&open.content);
+    if (loading && reply != nullptr && std::holds_alternative<node::ErrorReply>(*reply))
+      *reply = *loading;
   }
   request_bytes_ = running_permit_bytes_ = 0;
   flush();

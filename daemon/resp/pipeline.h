@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "daemon/node/base/request.h"
+#include "daemon/resp/burst.h"
 #include "daemon/resp/message_queue.h"
 #include "daemon/resp/rendering.h"
 #include "daemon/resp/request_traits.h"
@@ -79,6 +80,11 @@ class Pipeline {
   // added.
   void start();
 
+  // What is added from now on was not sent together with what came before. REQUIRES: it is empty.
+  void begin_burst() { burst_ = {}; }
+  void keep_client() { burst_.keep_client(); }
+  // Nothing of the burst has happened, and nothing more begins. give_up() answers it with LOADING.
+  bool turns_client_away() const { return running_ == 0 && burst_.refusal(); }
   // Answers all that has no answer yet with an error. No reply may be passed in afterwards.
   void give_up();
   // Whether a key of the current command has failed, so that its remaining keys need not be
@@ -132,6 +138,7 @@ class Pipeline {
     Protocol protocol = Protocol::kResp2;
     CommandNumber command = 0;
     bool may_need_permit = false;
+    bool only_reads = false;
     Sort sort = Sort::kAlone;
     uint32_t arguments = 0;    // of its command
     uint32_t sharers = 0;      // so many entries behind it, that its request stands for
@@ -213,6 +220,7 @@ class Pipeline {
   std::list<ReadCall> calls_;  // likewise, of those with kCall
   MessageQueue messages_;      // they get no place while an array is being sent
   bool has_barrier_ = false;   // the newest entry is one
+  Burst burst_;                // no answer is written while it has a refusal
   Gather gather_;
   std::string output_;
   std::vector<node::Permit> output_permits_;  // of output_, behind those of what is being sent

@@ -11,6 +11,7 @@
 namespace torc::resp {
 
 void Pipeline::flush() {
+  if (burst_.refusal()) return;
   // A short command can have a long reply, so each is checked.
   for (; count_ > 0 && entry(head_).state == State::kDone; check_output()) {
     Entry& front = entry(head_);

@@ -47,6 +47,12 @@ bool may_be_in_slow_log(const Action& action, const Connection& connection) {
          !commands()[action.command - 1].needs_no_user();
 }
 
+// Such a client may go on at a lower level, or with other keys.
+bool knows_torc(const Action& action, const Connection& connection) {
+  return connection.has_used_levels || (action.kind == Action::Kind::kRequest &&
+                                        commands()[action.command - 1].name.starts_with("TORC."));
+}
+
 // An assignment would leave its strings their memory.
 template <typename Value>
 void release(Value& value) {
@@ -73,6 +79,7 @@ class Session::Impl {
   void on_bytes(std::string_view bytes) {
     if (stopped()) return;
     if (input_.empty()) {
+      note_arrival();
       // The usual case: whole commands, parsed where the socket put them.
       const size_t used = consume(bytes, kAllCommands);
       input_.append(bytes.substr(used));
@@ -84,6 +91,7 @@ class Session::Impl {
 
   void keep(std::string_view bytes) {
     if (stopped()) return;
+    if (input_bytes() == 0) note_arrival();
     // What was consumed is at least as much as is moved, so all moves together stay linear.
     if (consumed_ > input_.size() - consumed_) {
       input_.erase(0, consumed_);
@@ -120,6 +128,8 @@ class Session::Impl {
     }
     if (!watched_.empty() && node::is_final(reply)) on_watched(id, reply);
     pipeline_.on_reply(id, std::move(reply));
+    if (pipeline_.turns_client_away()) give_up();
+    if (pipeline_.empty()) is_followed_ = env_.has_unread_bytes();
   }
 
   void on_watched(node::RequestId id, const node::Reply& reply) {
@@ -248,6 +258,11 @@ class Session::Impl {
 
  private:
   bool stopped() const { return stopping_ || pipeline_.overflowed() || pipeline_.is_broken(); }
+  // Bytes have come, and all before them have become commands.
+  void note_arrival() {
+    const bool was_answered = !is_busy() && output().empty() && !connection_.transaction.is_open;
+    if (!std::exchange(is_followed_, false) && was_answered) pipeline_.begin_burst();
+  }
   Usage usage() {
     return {.socket = env_.socket_facts(),
             .input_bytes = input_bytes(),
@@ -333,6 +348,7 @@ class Session::Impl {
     interpret(arguments, connection_, action_);
     if (connection_.info.needs_user) choose_limits();  // RESET ends a login
     pipeline_.begin(action_.command, arguments.size() - 1);
+    if (knows_torc(action_, connection_)) pipeline_.keep_client();
     timer_.on_command(arguments, may_be_in_slow_log(action_, connection_));
     if (action_.is_audited ||
         (action_.kind == Action::Kind::kRequest && is_audited(action_.request)))
@@ -418,6 +434,7 @@ class Session::Impl {
 
   bool is_last_command_ = false;  // action_ is; stopping_ follows when it needs no more input
   bool has_given_up_ = false;
+  bool is_followed_ = false;  // the next bytes were sent before the last answer
 
   std::string input_;    // an incomplete command; empty while commands arrive whole
   size_t consumed_ = 0;  // of input_

@@ -61,6 +61,8 @@ class SessionEnv {
   virtual void submit(node::RequestId id, node::Request&& request) = 0;
   // Budget::grant() has given it a permit, so it may want bytes again.
   virtual void on_permit() {}
+  // Whether bytes have been left waiting in the socket, since the session wanted none.
+  virtual bool has_unread_bytes() { return false; }
   // For CLIENT LIST.
   virtual SocketFacts socket_facts() const { return {}; }
   // A command that is to be logged (audit.h) will run.

@@ -40,11 +40,19 @@ void limit_unsent(uv_tcp_t* tcp, unsigned bytes) {
   setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof bytes);
 }
 
-size_t unacknowledged_bytes(uv_tcp_t* tcp) {
+static size_t queued_bytes(uv_tcp_t* tcp, unsigned long queue) {
   uv_os_fd_t fd = 0;
   int bytes = 0;
-  if (uv_fileno(reinterpret_cast<uv_handle_t*>(tcp), &fd) == 0) ioctl(fd, SIOCOUTQ, &bytes);
+  if (uv_fileno(reinterpret_cast<uv_handle_t*>(tcp), &fd) == 0) ioctl(fd, queue, &bytes);
   return static_cast<size_t>(bytes);
+}
+
+size_t unacknowledged_bytes(uv_tcp_t* tcp) {
+  return queued_bytes(tcp, SIOCOUTQ);
+}
+
+size_t unread_bytes(uv_tcp_t* tcp) {
+  return queued_bytes(tcp, SIOCINQ);
 }
 
 bool has_hung_up(uv_tcp_t* tcp) {

@@ -34,6 +34,7 @@ def pipe(files: Sequence[Path], ports: Sequence[int]) -> None:
 
 def send_large(command: bytes, connection: Connection) -> None:
     """One at a time, and again if need be: a busy daemon refuses a large command that has waited too long."""
+    connection.stay()
     for _ in range(TRIES_MAX):
         connection.send(command)
         reply = reply_at(connection)

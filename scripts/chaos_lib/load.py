@@ -26,7 +26,7 @@ STALL_MIN = SECOND // 4      # of a turn: this process was kept from running
 FEW_KEYS = 20                # half of all operations
 BRIEF_KEYS = 200             # their values may expire
 BRIEF_FIRST = 1_000_000      # the number of the first of them
-NOTHING_WRITTEN = ("UNAVAILABLE", "TOOBIG")
+NOTHING_WRITTEN = ("LOADING", "UNAVAILABLE", "TOOBIG")
 
 
 class Client:
@@ -195,7 +195,7 @@ class Load:
             elif kind == READ:
                 value = history.value_of(each)
             self._record(client, end, key, kind, value, outcome, ttl)
-        if client.moved_on:
+        if client.moved_on or (isinstance(reply, ReplyError) and reply.word == "LOADING"):
             self._close(client)
 
     def _record(self, client, end, key, kind, value, outcome, ttl):

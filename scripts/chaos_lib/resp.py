@@ -77,6 +77,11 @@ class Connection:
             raise ConnectionResetError("the daemon closed the connection")
         return self._parser.feed(data)
 
+    def stay(self):
+        """From now on torc answers a refusal with UNAVAILABLE, and keeps the connection."""
+        self.command("TORC.CONSISTENCY")
+        return self
+
     def command(self, *arguments):
         return self.pipeline([arguments])[0]
 

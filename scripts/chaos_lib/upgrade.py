@@ -185,7 +185,7 @@ class Upgrade:
         """Asks again after an error: daemons that have just started may not know the time, or a lock's outcome."""
         replies: list[Any] = [ReplyError()] * len(commands)
         deadline = time.monotonic() + WAIT_SECONDS
-        with Connection(daemon.address, WAIT_SECONDS) as connection:
+        with Connection(daemon.address, WAIT_SECONDS).stay() as connection:
             while failed := [i for i, reply in enumerate(replies) if isinstance(reply, ReplyError)]:
                 if time.monotonic() > deadline:
                     raise UpgradeFailed(f"{daemon.name} answers {commands[failed[0]]} with: {replies[failed[0]]}")

@@ -18,7 +18,7 @@ PATIENCE_SECONDS = 2  # then the outcome is unknown, and the client asks another
 AVOID_SECONDS = 5     # and the silent one no more for so long
 CALLS_PER_CONNECTION = 50
 INSIST_SECONDS = 30
-NOTHING_HAPPENED = ("UNAVAILABLE", "EXECABORT", "NOSCRIPT")
+NOTHING_HAPPENED = ("LOADING", "UNAVAILABLE", "EXECABORT", "NOSCRIPT")
 
 Command = Sequence[str]
 Targets = Mapping[int, tuple[str, int]]

@@ -134,6 +134,26 @@ TEST_CASE("blocking: a waiter that cannot be served does not hold up those behin
   CHECK(story.await(first) == "q last");
 }
 
+TEST_CASE("blocking: a daemon that is cut off refuses its waiters, and says that it is loading") {
+  BlockingStory story;
+  const auto is_loading = [&] {
+    const auto info = story.call(WriteStory::kX, node::InfoRequest{{"persistence"}});
+    return std::get<node::TextReply>(*info).text.contains("loading:1");
+  };
+  const std::vector waiters = {story.pop(WriteStory::kX), story.pop(WriteStory::kX),
+                               story.block(WriteStory::kX, {"BLPOP", "r", "q", "0"}, {"r", "q"})};
+  CHECK_FALSE(is_loading());
+  story.isolate(WriteStory::kX);
+  REQUIRE(story.run_until([&] { return !story.node(WriteStory::kX).metrics().is_useful(); },
+                          seconds(20)));
+  for (const auto& answer : waiters) CHECK(story.in_a_second(answer) == "UNAVAILABLE");
+  CHECK(story.in_a_second(story.pop(WriteStory::kX)) == "UNAVAILABLE");
+  CHECK(is_loading());
+  story.heal_network();
+  story.settle();
+  CHECK_FALSE(is_loading());
+}
+
 TEST_CASE("blocking: a reader of new entries that cannot tell which are new gets an error") {
   BlockingStory story;
   story.hold_key(WriteStory::kX, "s", true);

@@ -35,8 +35,11 @@ void Pipelines::send(size_t i, std::vector<Command> commands, const SessionShape
       for (const std::string& word : line) writer.bulk(word);
     }
   }
+  sent->comes_at_once = client.bytes.size() <= shape.piece_bytes;
   client.on_reply = [this, sent](std::string_view reply) { on_reply(*sent, reply); };
   client.on_end = [this, sent, then = std::move(then)](bool has_died) {
+    // The daemon has closed the connection, and says that the rest does not happen either.
+    while (sent->is_turned_away && sent->answers.size() < sent->commands.size()) refuse_next(*sent);
     if (!has_died && sent->answers.size() < sent->commands.size()) fail("a reply is missing");
     const auto is_served = [](const Answer& answer) { return answer.words.has_value(); };
     if (std::ranges::count_if(sent->answers, is_served) >= 2) ++figures_.checked;
@@ -59,14 +62,23 @@ void Pipelines::on_reply(Sent& sent, std::string_view reply) {
     return;
   }
   sent.lines_answered = 0;
+  const bool is_loading = reply.starts_with("-LOADING");
+  // A library would send it all again.
+  if (sent.is_turned_away ? !is_loading : is_loading && sent.comes_at_once && place > 0)
+    return fail_for_reply();
+  sent.is_turned_away = is_loading;
+  if (is_loading || reply.starts_with("-UNAVAILABLE")) return refuse_next(sent);
   Answer& answer = sent.answers.emplace_back();
-  if (reply.starts_with("-UNAVAILABLE")) {
-    if (command.step) history_.refuse(sent.ids[place]);
-  } else if (!reply.starts_with("-TIMEOUT")) {
-    if (reply.starts_with('-') || reply.contains("\n-")) return fail_for_reply();
-    answer.words = words_in(reply);
-    if (command.step) enter_into_history(sent);
-  }
+  if (reply.starts_with("-TIMEOUT")) return;
+  if (reply.starts_with('-') || reply.contains("\n-")) return fail_for_reply();
+  answer.words = words_in(reply);
+  if (command.step) enter_into_history(sent);
+}
+
+void Pipelines::refuse_next(Sent& sent) {
+  const size_t place = sent.answers.size();
+  if (sent.commands[place].step) history_.refuse(sent.ids[place]);
+  sent.answers.emplace_back();
 }
 
 void Pipelines::enter_into_history(const Sent& sent) {

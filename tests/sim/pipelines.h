@@ -32,7 +32,7 @@ class Pipelines {
     std::optional<AppendHistory::Step> step{};
   };
   struct Answer {
-    std::optional<Words> words{};  // as by words_in(); none: UNAVAILABLE or TIMEOUT
+    std::optional<Words> words{};  // as by words_in(); none: it was refused, or TIMEOUT
   };
   // Gets fewer answers than there were commands if the daemon has died.
   using Then = std::function<void(const std::vector<Answer>& answers)>;
@@ -49,9 +49,12 @@ class Pipelines {
     std::vector<size_t> ids{};  // in the history, of the commands that have a step
     std::vector<Answer> answers{};
     size_t lines_answered = 0;  // of the next command
+    bool comes_at_once = false;
+    bool is_turned_away = false;  // by LOADING
   };
 
   void on_reply(Sent& sent, std::string_view reply);
+  void refuse_next(Sent& sent);
   // Of the last command that was answered.
   void enter_into_history(const Sent& sent);
   void fail(const std::string& words) {

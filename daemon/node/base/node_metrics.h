@@ -80,7 +80,9 @@ struct NodeMetrics {
 
   // Whether clients should come here. Where only a part is missing no other daemon has more to
   // offer.
-  bool is_useful() const { return ready && 2 * partitions_unavailable < partitions; }
+  bool is_useful() const { return ready && !is_cut_off(); }
+  // From the owners of half of the partitions, or more.
+  bool is_cut_off() const { return 2 * partitions_unavailable >= partitions; }
 };
 
 }  // namespace torc::node

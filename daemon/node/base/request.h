@@ -513,6 +513,7 @@ struct ErrorReply {
     kWrongType,
     kPlanChanged,
     kBusy,
+    kLoading,  // never of the Node: as a session passes on a refusal (resp/burst.h)
   };
   Code code = kError;
   std::string message;  // without the code

@@ -159,8 +159,8 @@ void Waiters::on_tried(Tick number, Reply& reply) {
       error != nullptr && (error->code == ErrorReply::kUnavailable ||
                            (error->code == ErrorReply::kTimeout && only_reads));
   // A reader of a stream has to learn first where that ends.
-  if (had_no_effect && (waiter.release || waiter.has_read || !only_reads))
-    return on_fruitless(number, waiter, nullptr);
+  const bool waits_on = (waiter.has_read || !only_reads) && !is_cut_off();
+  if (had_no_effect && (waiter.release || waits_on)) return on_fruitless(number, waiter, nullptr);
   runtime_.answer(remove(number).id, std::move(reply));
 }
 
@@ -235,6 +235,13 @@ void Waiters::drain() {
   is_draining_ = true;
   for (const auto& [connection, number] : std::map(by_connection_))
     release(number, timeout_reply(waiters_.at(number).request));
+}
+
+void Waiters::refuse_sleepers(const Watch& watch, const std::string& why) {
+  std::set<Tick> sleepers;
+  for (const auto& [name, line] : watch.lines) sleepers.insert_range(line.asleep);
+  for (const Tick number : sleepers)
+    runtime_.answer(remove(number).id, ErrorReply{ErrorReply::kUnavailable, why});
 }
 
 void Waiters::release(Tick number, Reply reply) {
@@ -349,7 +356,8 @@ void Waiters::poll(const std::string& key, Watch& watch) {
         if (at == watches_.end()) return;
         Watch& polled = at->second;
         polled.is_polling = false;
-        if (std::holds_alternative<ErrorReply>(reply)) return;
+        if (const auto* const error = std::get_if<ErrorReply>(&reply))
+          return is_cut_off() ? refuse_sleepers(polled, error->message) : void();
         const auto* const read = std::get_if<GetReply>(&reply);  // else it is large
         if (read == nullptr || std::exchange(polled.polled, read->version) != read->version)
           wake(at, 1);

@@ -94,6 +94,9 @@ class Waiters final : public Part {
   void on_fruitless(Tick number, Waiter& waiter, const pb::AtomicOutcome* empty);
   void recall_those_behind(Tick number, const Waiter& waiter);
   void on_timeout(Tick number);
+  // Then a waiter whose keys cannot be had is refused, so that its client looks for another daemon.
+  bool is_cut_off() const { return runtime_.metrics.is_cut_off(); }
+  void refuse_sleepers(const Watch& watch, const std::string& why);
   void release(Tick number, Reply reply);
   // Its session asks again, with a permit for so many bytes, or without the one that it has.
   void hand_back(Tick number, size_t reply_bytes);

@@ -27,6 +27,8 @@ std::string_view error_word(ErrorReply::Code code) {
       return "PLANCHANGED";
     case ErrorReply::kBusy:
       return "BUSY";
+    case ErrorReply::kLoading:
+      return "LOADING";
   }
   return "ERR";
 }

@@ -89,6 +89,7 @@ std::optional<node::Level> level_option(const Arguments& arguments, size_t from,
 namespace handlers {
 
 void consistency(const Arguments& arguments, Connection& connection, Action& action) {
+  connection.has_used_levels = true;
   ReplyWriter writer(action.answer, connection.protocol);
   if (arguments.size() == 1) {
     writer.map(2);

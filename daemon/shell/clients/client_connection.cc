@@ -132,6 +132,10 @@ void ClientConnection::cancel_blocked() {
                            node::UnblockRequest{node::UnblockRequest::Verb::kClose, id_});
 }
 
+bool ClientConnection::has_unread_bytes() {
+  return !reading_ && unread_bytes(socket_.get()) > 0;
+}
+
 resp::SocketFacts ClientConnection::socket_facts() const {
   const uint64_t now_ms = uv_now(socket_->loop);
   resp::SocketFacts facts{.age_seconds = (now_ms - accepted_ms_) / 1000,

@@ -137,6 +137,7 @@ class ClientConnection : private resp::SessionEnv {
 
   void submit(node::RequestId id, node::Request&& request) override;
   void on_permit() override { mark_dirty(); }
+  bool has_unread_bytes() override;
   resp::SocketFacts socket_facts() const override;
   void on_audited(std::string_view words) override;
   std::optional<resp::LoginResult> log_in(const std::string& user,

@@ -79,6 +79,7 @@ TEST_CASE("command counts: an error that comes from the value counts too") {
 
 TEST_CASE("command counts: a key whose request fails makes its command fail, once") {
   CountedTalk talk;
+  talk.say({"TORC.CONSISTENCY"});
   talk.node.broken["bad"] = {node::ErrorReply::kTimeout, "outcome unknown"};
   talk.say({"GET", "bad"});
   CHECK(talk.of("GET").errors == 1);

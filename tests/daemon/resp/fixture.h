@@ -57,6 +57,8 @@ struct FakeNode : SessionEnv {
     submitted_max = std::max(submitted_max, running.size());
   }
 
+  bool has_unread_bytes() override { return is_socket_unread; }
+
   // A test answers a login of user "slow" by itself.
   std::optional<LoginResult> log_in(const std::string& user, const std::string& password) override {
     logins.push_back(user + ":" + password);
@@ -234,6 +236,7 @@ struct FakeNode : SessionEnv {
   size_t chain_max = SIZE_MAX;           // the rest of a longer chain is returned
   size_t chain_left = 0;
   bool has_next = false;
+  bool is_socket_unread = false;
   size_t submitted = 0;
   size_t submitted_max = 0;  // at once
 };
@@ -275,6 +278,8 @@ struct Talk {
   }
   // Commands on several keys go key by key from now on.
   void weaken() { REQUIRE(say("TORC.CONSISTENCY READ one WRITE one\r\n").starts_with("+OK")); }
+  // No refusal turns it away from now on.
+  void stay() { REQUIRE(say("TORC.CONSISTENCY READ quorum\r\n") == "+OK\r\n"); }
   std::string take() {
     std::string taken = std::exchange(session.output(), {});
     session.on_output_taken();

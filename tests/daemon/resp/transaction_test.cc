@@ -179,7 +179,7 @@ TEST_CASE("transaction: a step that fails leaves the others, as in Redis") {
         "*3\r\n+OK\r\n-ERR value is not an integer or out of range\r\n:5\r\n");
   talk.node.broken["k"] = {node::ErrorReply::kUnavailable, "n2 and n3 are away"};
   talk.say(command({"MULTI"}) + command({"GET", "k"}));
-  CHECK(talk.say({"EXEC"}) == "-UNAVAILABLE n2 and n3 are away\r\n");
+  CHECK(talk.say({"EXEC"}) == "-LOADING n2 and n3 are away\r\n");
 }
 
 TEST_CASE("transaction: commands without a key need no other") {
@@ -350,6 +350,7 @@ TEST_CASE("transaction: each watched key goes with its version") {
 
 TEST_CASE("transaction: a WATCH that failed is not taken for one that has succeeded") {
   Talk talk;
+  talk.stay();
   talk.node.broken["k"] = {node::ErrorReply::kUnavailable, "x"};
   CHECK(talk.say({"WATCH", "k"}) == "-UNAVAILABLE x\r\n");
   talk.node.broken.clear();

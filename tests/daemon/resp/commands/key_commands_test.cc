@@ -82,7 +82,9 @@ TEST_CASE("keys: of a command over very many keys some are looked at, at a time"
 TEST_CASE("keys: one key's error is the answer of a command over many") {
   Talk talk;
   talk.node.broken["b"] = {node::ErrorReply::kUnavailable, "n2 and n3 are away"};
-  SUBCASE("at one moment") {}
+  SUBCASE("at one moment") {
+    talk.stay();
+  }
   SUBCASE("key by key") {
     talk.weaken();
   }
