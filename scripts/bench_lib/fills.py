@@ -34,7 +34,6 @@ def pipe(files: Sequence[Path], ports: Sequence[int]) -> None:
 
 def send_large(command: bytes, connection: Connection) -> None:
     """One at a time, and again if need be: a busy daemon refuses a large command that has waited too long."""
-    connection.stay()
     for _ in range(TRIES_MAX):
         connection.send(command)
         reply = reply_at(connection)
@@ -66,7 +65,7 @@ class Fill:
 
     def __call__(self, server: Server) -> None:
         if self.into:
-            with server.connect() as connection:
+            with server.connect().stay() as connection:
                 for command in self._chunks(range(self.count), ELEMENTS_AT_ONCE):
                     send_large(command, connection)
         else:

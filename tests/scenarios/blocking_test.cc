@@ -141,16 +141,18 @@ TEST_CASE("blocking: a daemon that is cut off refuses its waiters, and says that
     return std::get<node::TextReply>(*info).text.contains("loading:1");
   };
   const std::vector waiters = {story.pop(WriteStory::kX), story.pop(WriteStory::kX),
-                               story.block(WriteStory::kX, {"BLPOP", "r", "q", "0"}, {"r", "q"})};
+                               story.block(WriteStory::kX, {"BLPOP", "q", "r", "0"}, {"q", "r"})};
   CHECK_FALSE(is_loading());
   story.isolate(WriteStory::kX);
   REQUIRE(story.run_until([&] { return !story.node(WriteStory::kX).metrics().is_useful(); },
                           seconds(20)));
   for (const auto& answer : waiters) CHECK(story.in_a_second(answer) == "UNAVAILABLE");
-  CHECK(story.in_a_second(story.pop(WriteStory::kX)) == "UNAVAILABLE");
+  const auto newcomer = story.pop(WriteStory::kX);
+  story.run_for(seconds(2));
+  CHECK(*newcomer == "UNAVAILABLE");
   CHECK(is_loading());
   story.heal_network();
-  story.settle();
+  story.run_for(seconds(20));
   CHECK_FALSE(is_loading());
 }
 

@@ -237,11 +237,11 @@ void Waiters::drain() {
     release(number, timeout_reply(waiters_.at(number).request));
 }
 
-void Waiters::refuse_sleepers(const Watch& watch, const std::string& why) {
+void Waiters::refuse_sleepers(const Watch& watch) {
+  const ErrorReply refusal{ErrorReply::kUnavailable, runtime_.metrics.service};
   std::set<Tick> sleepers;
   for (const auto& [name, line] : watch.lines) sleepers.insert_range(line.asleep);
-  for (const Tick number : sleepers)
-    runtime_.answer(remove(number).id, ErrorReply{ErrorReply::kUnavailable, why});
+  for (const Tick number : sleepers) runtime_.answer(remove(number).id, refusal);
 }
 
 void Waiters::release(Tick number, Reply reply) {
@@ -341,6 +341,7 @@ void Waiters::poll_due() {
     }
     watch.poll_at = now + kPollEvery;
     polls_.push_back(at);
+    if (watch.is_unread && is_cut_off()) refuse_sleepers(watch);
     if (!watch.lines.empty() && !watch.is_polling) poll(key, watch);
   }
   if (polls_.empty()) return;
@@ -349,15 +350,15 @@ void Waiters::poll_due() {
 }
 
 void Waiters::poll(const std::string& key, Watch& watch) {
-  watch.is_polling = true;
+  watch.is_polling = watch.is_unread = true;
   runtime_.inner.ask(
       GetRequest{key, {}, ValueKind::kAny, kSmallBytesMax}, {}, [this, key](Reply& reply) {
         const auto at = watches_.find(key);
         if (at == watches_.end()) return;
         Watch& polled = at->second;
         polled.is_polling = false;
-        if (const auto* const error = std::get_if<ErrorReply>(&reply))
-          return is_cut_off() ? refuse_sleepers(polled, error->message) : void();
+        if (std::holds_alternative<ErrorReply>(reply)) return;
+        polled.is_unread = false;
         const auto* const read = std::get_if<GetReply>(&reply);  // else it is large
         if (read == nullptr || std::exchange(polled.polled, read->version) != read->version)
           wake(at, 1);

@@ -58,6 +58,7 @@ class Waiters final : public Part {
     std::map<std::string, Line> lines{};  // by BlockingRequest::line
     bool is_told = false;                 // to the other members
     bool is_polling = false;
+    bool is_unread = false;                    // its last poll has failed, or is under way
     bool is_due = false;                       // in due_
     std::optional<storage::Version> polled{};  // none: the next poll wakes in any case
     Instant poll_at{};
@@ -96,7 +97,7 @@ class Waiters final : public Part {
   void on_timeout(Tick number);
   // Then a waiter whose keys cannot be had is refused, so that its client looks for another daemon.
   bool is_cut_off() const { return runtime_.metrics.is_cut_off(); }
-  void refuse_sleepers(const Watch& watch, const std::string& why);
+  void refuse_sleepers(const Watch& watch);
   void release(Tick number, Reply reply);
   // Its session asks again, with a permit for so many bytes, or without the one that it has.
   void hand_back(Tick number, size_t reply_bytes);
