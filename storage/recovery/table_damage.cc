@@ -24,6 +24,21 @@ namespace torc::storage {
 
 namespace fs = std::filesystem;
 
+namespace {
+
+bool do_tables_stall_writes(rocksdb::DB& db) {
+  using Properties = rocksdb::DB::Properties;
+  const auto has = [&db](const std::string& property) {
+    uint64_t value = 0;
+    return db.GetIntProperty(property, &value) && value != 0;
+  };
+  // Else it may be the memtables, and their flush is still to come.
+  return (has(Properties::kIsWriteStopped) || has(Properties::kActualDelayedWriteRate)) &&
+         !has(Properties::kNumImmutableMemTable);
+}
+
+}  // namespace
+
 void TableDamage::OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) {
   if (reason != rocksdb::BackgroundErrorReason::kCompaction || !error->IsCorruption()) return;
   note(error->ToString());
@@ -81,14 +96,25 @@ void TableDamage::recall(rocksdb::DB& db) {
 }
 
 void TableDamage::let_tables_pile_up(rocksdb::DB& db) {
-  if (words().empty()) return;
-  std::call_once(lets_pile_up_, [&] {
-    constexpr const char* kTablesMax = "1000000";
-    [[maybe_unused]] const auto set = db.SetOptions({{"level0_slowdown_writes_trigger", kTablesMax},
-                                                     {"level0_stop_writes_trigger", kTablesMax},
-                                                     {"soft_pending_compaction_bytes_limit", "0"},
-                                                     {"hard_pending_compaction_bytes_limit", "0"}});
-  });
+  if (words().empty() || (lets_pile_up_ && !do_tables_stall_writes(db))) return;
+  lets_pile_up_ = true;
+  constexpr const char* kTablesMax = "1000000";
+  [[maybe_unused]] const auto set = db.SetOptions({{"level0_slowdown_writes_trigger", kTablesMax},
+                                                   {"level0_stop_writes_trigger", kTablesMax},
+                                                   {"soft_pending_compaction_bytes_limit", "0"},
+                                                   {"hard_pending_compaction_bytes_limit", "0"}});
+}
+
+rocksdb::Status TableDamage::write(rocksdb::DB& db, rocksdb::WriteOptions options,
+                                   rocksdb::WriteBatch& batch) {
+  options.no_slowdown = !words().empty();
+  while (true) {
+    rocksdb::Status written = db.Write(options, &batch);
+    // A stall that a background error has ended has the same code, and other words.
+    if (!written.IsIncomplete() || !written.ToString().contains("Write stall")) return written;
+    let_tables_pile_up(db);
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  }
 }
 
 void TableDamage::wait_for_writes(rocksdb::DB& db) {

@@ -3,6 +3,7 @@
 // Called from any thread. Used by RocksEngine only.
 #pragma once
 
+#include <rocksdb/db.h>
 #include <rocksdb/listener.h>
 
 #include <atomic>
@@ -33,15 +34,18 @@ class TableDamage : public rocksdb::EventListener {
   void recall(rocksdb::DB& db);
 
   // A table that cannot be read cannot be merged with the newer ones above it. Once there is
-  // damage, these no longer hold up the writes.
+  // damage, these no longer hold up the writes. To be called again whenever they do: in RocksDB
+  // 7.8, a flush or compaction puts the options back with which it has begun.
   void let_tables_pile_up(rocksdb::DB& db);
+  // As DB::Write. In a damaged store it does not wait inside RocksDB, where it might stay for good.
+  rocksdb::Status write(rocksdb::DB& db, rocksdb::WriteOptions options, rocksdb::WriteBatch& batch);
   // For a store that has opened with such a pile: waits until it is merged, or found to be stuck.
   void wait_for_writes(rocksdb::DB& db);
 
  private:
   mutable std::mutex mutex_;
   std::string words_;
-  std::once_flag lets_pile_up_;
+  std::atomic<bool> lets_pile_up_ = false;
   std::atomic<bool> is_remembered_ = false;
 };
 

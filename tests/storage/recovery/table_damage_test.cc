@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <fstream>
 #include <iterator>
+#include <latch>
 #include <set>
 #include <thread>
 
@@ -139,6 +140,67 @@ TEST_CASE("rocks engine: it takes writes after a start, however many tables lie 
     REQUIRE((*RocksEngine::open(temp.data()))->write(mutations, true).ok());
   }
   CHECK(tables_in(temp.data()).size() > 36);
+}
+
+// Holds up all compactions, as a damaged table does, and the third flush.
+struct HeldJobs : rocksdb::EventListener {
+  void OnCompactionBegin(rocksdb::DB* /*db*/, const rocksdb::CompactionJobInfo& /*job*/) override {
+    may_compact.wait();
+  }
+  void OnFlushBegin(rocksdb::DB* /*db*/, const rocksdb::FlushJobInfo& /*job*/) override {
+    if (++flushes != 3) return;
+    flush_has_begun.count_down();
+    may_flush.wait();
+  }
+  void OnFlushCompleted(rocksdb::DB* /*db*/, const rocksdb::FlushJobInfo& /*job*/) override {
+    flushes_have_ended.count_down();
+  }
+
+  std::atomic<int> flushes = 0;
+  std::latch may_compact{1};
+  std::latch flush_has_begun{1};
+  std::latch may_flush{1};
+  std::latch flushes_have_ended{3};
+};
+
+TEST_CASE("rocks engine: writes go on although a flush has put the write stop back") {
+  const TempDir temp;
+  const auto jobs = std::make_shared<HeldJobs>();
+  rocksdb::Options options;
+  options.create_if_missing = true;
+  options.level0_file_num_compaction_trigger = 2;
+  options.level0_slowdown_writes_trigger = options.level0_stop_writes_trigger = 3;
+  options.listeners.push_back(jobs);
+  rocksdb::DB* opened = nullptr;
+  REQUIRE(rocksdb::DB::Open(options, temp.data(), &opened).ok());
+  const std::unique_ptr<rocksdb::DB> db(opened);
+  for (int table = 1; table <= 3; ++table) {
+    CHECK(db->Put({}, "k", "v").ok());
+    rocksdb::FlushOptions flush;
+    flush.wait = table < 3;
+    flush.allow_write_stall = true;
+    CHECK(db->Flush(flush).ok());
+  }
+  TableDamage damage;
+  damage.note("a bad block");
+  jobs->flush_has_begun.wait();
+  damage.let_tables_pile_up(*db);
+  jobs->may_flush.count_down();
+  jobs->flushes_have_ended.wait();
+
+  rocksdb::WriteOptions at_once;
+  at_once.no_slowdown = true;
+  WARN_FALSE(db->Put(at_once, "k", "v").ok());  // later versions of RocksDB keep the options
+  SUBCASE("the next look at the damage lifts it") {
+    damage.let_tables_pile_up(*db);
+  }
+  SUBCASE("a write lifts it") {
+    rocksdb::WriteBatch batch;
+    batch.Put("k", "v");
+    CHECK(damage.write(*db, {}, batch).ok());
+  }
+  CHECK(db->Put(at_once, "k", "v").ok());
+  jobs->may_compact.count_down();
 }
 
 // Returns the keys of a new store with one bad block.
