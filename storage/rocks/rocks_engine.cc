@@ -123,7 +123,7 @@ struct RocksEngine::Impl {
     if (batch.GetDataSize() >= kLargeBatchBytes) limit_memtables(*db, memtable_bytes);
     rocksdb::WriteOptions options;
     options.sync = sync;
-    const rocksdb::Status written = db->Write(options, &batch);
+    const rocksdb::Status written = damage->write(*db, options, batch);
     has_written = true;
     if (sync && written.ok()) mark_synced();
     return torn.note_write(written);
