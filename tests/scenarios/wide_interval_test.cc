@@ -91,6 +91,26 @@ TEST_CASE("expiry: no lifetime begins while the clocks that are heard differ wid
   }
 }
 
+TEST_CASE("expiry: a script that is refused a lifetime fails no command that runs with it") {
+  DarkStory story(3);
+  story.node(1).wall().jump(kHourMs);
+  story.run_for(seconds(30));
+  for (const size_t i : {0, 1}) story.start(i);
+  story.run_for(seconds(7));
+  for (const Words& keys : {Words{"a"}, Words{"b", "c"}}) {
+    const std::string count = "redis.call('INCR', KEYS[1]) ";
+    int refusals = 0;
+    for (int i = 0; i < 9; ++i) {
+      const std::string script = count + (i % 3 == 1 ? "redis.pcall('EXPIRE', KEYS[1], 20)" : "");
+      story.submit(0, request_on(keys, {script_step(script, keys)}),
+                   [&](const node::Reply* reply) { refusals += is_refused(*reply); });
+    }
+    story.run_for(seconds(5));
+    CHECK(refusals == 3);
+    CHECK(story.read(1, keys.front()) == "6");
+  }
+}
+
 TEST_CASE("expiry: a member that starts with a wrong clock takes an interval of some seconds") {
   DarkStory story(3);
   story.node(1).wall().jump(-1500);

@@ -49,7 +49,7 @@ void Attempt::begin() {
 
 void Attempt::take_more() {
   constexpr size_t kCommandsMax = 1024;
-  if (!sent_.empty() || group_ != nullptr || hold_ != 0) return;
+  if (!sent_.empty() || group_ != nullptr || hold_ != 0 || alone_ > 0) return;
   while (taken_ < std::min(commands_.size(), kCommandsMax) && commands_[taken_].level() == level_)
     ++taken_;
 }
@@ -370,6 +370,12 @@ void Attempt::fail(const ErrorReply& error) {
   end(taken_);
 }
 
+void Attempt::fail_alone(const ErrorReply& error) {
+  if (taken_ == 1 || !sent_.empty() || group_ != nullptr || hold_ != 0) return fail(error);
+  alone_ = std::exchange(taken_, 1);
+  start_round();
+}
+
 ErrorReply Attempt::failure_of(const Command& command, const ErrorReply& error) const {
   if (sent_.empty() || error.code == ErrorReply::kDiskFull || command.as<GetRequest>() != nullptr)
     return error;
@@ -386,6 +392,7 @@ void Attempt::end(size_t count) {
   }
   if (heal() == nullptr) context_.commands -= count;
   commands_.erase(commands_.begin(), commands_.begin() + static_cast<std::ptrdiff_t>(count));
+  alone_ = std::min(alone_ - std::min(alone_, count), commands_.size());
   sent_.clear();
   unsent_.clear();
   copies_.clear();

@@ -159,6 +159,8 @@ class Attempt {
   void go_on_with_ballot();
   void give_back();
   void fail(const ErrorReply& error);
+  // For an error that only some of the commands may deserve: each is first tried by itself.
+  void fail_alone(const ErrorReply& error);
   ErrorReply failure_of(const Command& command, const ErrorReply& error) const;
   // Removes the first commands, and begins with the others.
   void end(size_t count);
@@ -184,6 +186,7 @@ class Attempt {
   Level level_{};
   std::vector<Command> commands_;
   size_t taken_ = 0;  // the first so many are under way; they stay the same once a store was sent
+  size_t alone_ = 0;  // the first so many are taken one by one
   size_t early_ = 0;  // of these: they had come before the owners were asked
   uint32_t tries_ = 0;
   Instant began_{};

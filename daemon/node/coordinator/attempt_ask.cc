@@ -361,7 +361,7 @@ void Attempt::wait_for_time() {
   lacks_time_ = true;
   const bool hears = stage_ == Stage::kAsking && hears_others();
   if (!hears && sent_.empty() && (time.has_no_time || time.refuses_lifetimes()))
-    return fail(overdue_error(commands_.front()));
+    return fail_alone(overdue_error(commands_.front()));
   wake_after(std::min(wake_at_ - now(), retry_delay_));
 }
 

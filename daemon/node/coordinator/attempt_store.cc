@@ -133,7 +133,7 @@ void Attempt::on_executed(Execution::End how, const ErrorReply& error, Run& run)
     case Execution::End::kBusy:  // it runs again when it wakes
       return;
     case Execution::End::kFailed:
-      return fail(error);
+      return error.code == ErrorReply::kTooBig ? fail_alone(error) : fail(error);
     case Execution::End::kOvertaken:
       ++overtaken_;
       // Under a lock the pages stand still.

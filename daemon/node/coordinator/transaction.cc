@@ -392,6 +392,7 @@ void Transaction::on_run(Run::Need need) {
   } else if (need != Run::Need::kNothing) {
     const char* const why = context_.time.refuses_lifetimes() ? kClocksDifferWords : kNoClocksWords;
     fail(ErrorReply{ErrorReply::kUnavailable, why}, true);
+    end_.is_shared |= clients_.size() > 1;  // the others may need no time
   } else if (run_->error) {
     fail(run_->error);
   }
