@@ -84,6 +84,24 @@ TEST_CASE("large transactions: one that fails takes none of those with it that w
   CHECK(story.read(1, "a") == "2");
 }
 
+TEST_CASE("large transactions: one that aborts undoes its own writes, and no others") {
+  LargeStory story;
+  for (const Words& keys : {Words{"a"}, Words{"b", "c"}}) {
+    const pb::AtomicStep count =
+        script_step("for _, key in ipairs(KEYS) do redis.call('INCR', key) end", keys);
+    for (int i = 0; i < 9; ++i) {
+      const bool aborts = i % 3 == 1;
+      const pb::AtomicStep last = script_step(aborts ? "redis.pcall('KEYS', '*')" : "return 1");
+      story.submit(0, request_on(keys, {count, last}), [aborts](const node::Reply* reply) {
+        REQUIRE(is_served(reply));
+        CHECK(std::get<node::AtomicReply>(*reply).outcome.steps(0).aborts() == aborts);
+      });
+    }
+    story.run_for(seconds(1));
+    for (const std::string& key : keys) CHECK(story.read(1, key) == "6");
+  }
+}
+
 TEST_CASE("large transactions: none starves beside SETs and small ones on its keys") {
   LargeStory story;
   Words keys;

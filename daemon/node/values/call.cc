@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "daemon/node/values/aborts.h"
 #include "daemon/node/values/other_keys.h"
 #include "storage/tree/layout.h"
 
@@ -90,7 +91,7 @@ Key& Call::find_key(Database database, size_t i) {
                      : database == 0 ? keyspace.find(arguments[i])
                                      : keyspace.find(storage::stored_key(database, arguments[i]));
   if (found != nullptr) return *found;
-  fail("ERR the command uses a key that it has not named");
+  fail(kUnnamedKey);
   unknown_ = {};
   return unknown_;
 }
@@ -140,7 +141,7 @@ void Call::replace(size_t i, ValueType type, CollectionWriter collection) {
 
 void Call::put(Key& written, AtomicState state) {
   if (written.state.type == ValueType::kCausal && state.value && state.type != ValueType::kCausal)
-    fail(kCausalKey);
+    fail(kOverwritesCausalKey);
   if (is_void()) return;
   if (state.value) keyspace.work += state.value->size() / kBytesPerWork;
   written.is_written |= state.value || written.state.value;

@@ -4,13 +4,14 @@
 #include <utility>
 
 #include "daemon/node/base/glob.h"
+#include "daemon/node/values/aborts.h"
 #include "storage/key_codec.h"
 
 namespace torc::node {
 
 std::string reach_key(Database database, std::string_view name, const Caller& caller,
                       Keyspace& keyspace) {
-  if (storage::is_reserved(name)) return "ERR keys that begin so are reserved for torc itself";
+  if (storage::is_reserved(name)) return kReservedKey;
   if (name.size() > kKeyBytesMax) return "TOOBIG " + long_key_error().message;
   if (const pb::AtomicStep* const step = caller.step; step != nullptr && step->denies_channels()) {
     std::vector<Glob> patterns;

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/node/values/aborts.h"
 #include "daemon/node/values/command_table.h"
 #include "daemon/node/values/expiry.h"
 #include "daemon/node/values/lua/script.h"
@@ -17,9 +18,13 @@
 namespace torc::node {
 namespace {
 
-pb::AtomicOutcome all_refused(const pb::AtomicCommand& command, const char* error) {
+pb::AtomicOutcome all_aborted(const pb::AtomicCommand& command, const std::string& error) {
   pb::AtomicOutcome outcome;
-  for (int i = 0; i < command.steps_size(); ++i) outcome.add_steps()->set_error(error);
+  for (int i = 0; i < command.steps_size(); ++i) {
+    pb::StepOutcome& step = *outcome.add_steps();
+    step.set_error(error);
+    step.set_aborts(true);
+  }
   return outcome;
 }
 
@@ -39,6 +44,8 @@ pb::StepOutcome run_call_step(const pb::AtomicStep& step, Keyspace& keyspace) {
   }
   Caller caller = Caller::of(step);
   std::string error = run_call(*command, arguments, caller, keyspace, *outcome.mutable_value());
+  // A run that lacks pages is void anyway. If it goes on, it names more of them.
+  outcome.set_aborts(!error.empty() && !keyspace.lacks_pages && aborts(error));
   outcome.set_error(std::move(error));
   return outcome;
 }
@@ -46,7 +53,8 @@ pb::StepOutcome run_call_step(const pb::AtomicStep& step, Keyspace& keyspace) {
 pb::StepOutcome restore(const pb::AtomicStep& step, Key& key, Keyspace& keyspace) {
   pb::StepOutcome outcome;
   if (key.state.type == ValueType::kCausal) {
-    outcome.set_error(kCausalKey);
+    outcome.set_error(kOverwritesCausalKey);
+    outcome.set_aborts(true);
     return outcome;
   }
   const auto type = static_cast<ValueType>(step.type());
@@ -115,14 +123,15 @@ bool has_script(const pb::AtomicCommand& command) {
 pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace) {
   pb::AtomicOutcome outcome;
   const size_t bytes_max = keyspace.returned_bytes_max = command.returned_bytes_max();
-  // The steps are undone if their outcome is too large, or they take too long.
+  // The steps are undone if one aborts, their outcome is too large, or they take too long.
   std::vector<Key> before;
-  if (bytes_max != 0 || command.steps_size() > 1)
+  if (bytes_max != 0 || command.steps_size() > 1 || has_script(command))
     before.assign(keyspace.keys.begin(), keyspace.keys.end());
+  std::string abort_error;
   for (const pb::AtomicStep& step : command.steps()) {
     if (keyspace.work > kAllWorkMax) {
-      std::ranges::move(before, keyspace.keys.begin());
-      return all_refused(command, kTooMuchWork);
+      abort_error = kTooMuchWork;
+      break;
     }
     const size_t published = keyspace.publications.size();
     const pb::StepOutcome& done = *outcome.add_steps() = run_step(step, keyspace);
@@ -132,9 +141,18 @@ pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace) {
       std::ranges::move(before, keyspace.keys.begin());
       return {};
     }
+    if (done.aborts()) {
+      abort_error = done.error();
+      break;
+    }
     keyspace.room -= std::min(keyspace.room, done.value().size());
     if (step.publishes() && keyspace.publications.size() > published)
       keyspace.publications.back().set_step(outcome.steps_size() - 1);
+  }
+  // A step whose answer was withheld has not run, and the error may come from that.
+  if (!abort_error.empty() && keyspace.withheld_bytes == 0) {
+    std::ranges::move(before, keyspace.keys.begin());
+    return all_aborted(command, abort_error);
   }
   if (const size_t bytes = keyspace.answer_bytes() + keyspace.withheld_bytes;
       bytes_max != 0 && bytes > bytes_max) {

@@ -22,8 +22,9 @@ bool takes_long(const pb::AtomicCommand& command, size_t value_bytes);
 bool has_script(const pb::AtomicCommand& command);
 
 // Runs all steps of the command in order. A step that ends in an error changes nothing, unless it
-// is a script, and the others still count. The values in the outcome have at most kOutcomeBytesMax
-// together, or kListingBytesMax. Beyond kAllWorkMax all steps end in an error and nothing changes.
+// is a script, and the others still count. But if Redis cannot give that error (aborts.h), or
+// beyond kAllWorkMax, all steps end in it, and nothing is changed or published. The values in the
+// outcome have at most kOutcomeBytesMax together, or kListingBytesMax.
 pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace);
 
 }  // namespace torc::node

@@ -234,8 +234,8 @@ def slow_reader():
 def long_replies():
     add("RPUSH", "wide", ((bytes([number]) * MIB,) for number in range(20)), 5)
     fails("TOOBIG the answers have more than 16 MiB", "EVAL", "return #redis.call('LRANGE', KEYS[1], 0, -1)", 1, "wide")
-    replies = client.pipeline([["MULTI"], *[["LRANGE", "wide", 0, -1]] * 7, ["EXEC"]])[-1]
-    expect("the answer beyond the limit", str(replies[-1])[:41], "TOOBIG the answers have more than 128 MiB")
+    reply = client.pipeline([["MULTI"], *[["LRANGE", "wide", 0, -1]] * 7, ["EXEC"]])[-1]
+    expect("the answer beyond the limit", str(reply)[:41], "TOOBIG the answers have more than 128 MiB")
     ask("DEL", "wide")
     ask("SCRIPT", "FLUSH")
 

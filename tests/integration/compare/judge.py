@@ -26,8 +26,7 @@ def _agree(call, wanted, got):
     if call.name in ("XINFO", "XPENDING"):
         wanted, got = (_without_times(known_differences.without_radix_tree(reply)) for reply in (wanted, got))
     wanted = known_differences.with_torcs_scores(call, known_differences.with_escaped_names(wanted))
-    return (known_differences.is_too_big_for_both(wanted, got)
-            or known_differences.is_time_checked_first(call, wanted, got)
+    return (known_differences.is_time_checked_first(call, wanted, got)
             or known_differences.has_other_words(wanted, got)
             or known_differences.in_order(call, wanted) == known_differences.in_order(call, got))
 

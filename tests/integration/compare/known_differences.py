@@ -122,10 +122,6 @@ def _has_open_order(call):
 known("A script may change its own copy of the libraries, which no other script sees.")
 
 
-def is_too_big_for_both(wanted, got):
-    return wanted.kind == got.kind == "-" and b"string exceeds maximum" in wanted.value and got.value.startswith(b"TOOBIG")
-
-
 def is_left_out(call):
     return _is_not_in_redis(call) or _is_too_big_for_torc_alone(call) or _has_open_order(call)
 

@@ -76,6 +76,7 @@ Compiled compile_anew(Snapshot& snapshot, std::string_view script) {
   uint64_t work = script.size();
   const Sandbox sandbox(snapshot, work);
   compiled.error = parse_code(sandbox.state(), script);
+  compiled.has_met_limit = sandbox.limit_met() != nullptr;
   compiled.work = work;
   if (!compiled.error.empty()) return compiled;
   const auto append = [](lua_State*, const void* bytes, size_t size, void* bytecode) {

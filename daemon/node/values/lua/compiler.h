@@ -21,7 +21,8 @@ struct Compiled {
   std::string bytecode{};
   Image image{};  // in its place: a state that has loaded it, which is quicker to copy than to make
   bool is_read_only = false;
-  uint64_t work = 0;  // that compiling it takes
+  bool has_met_limit = false;  // that is its error
+  uint64_t work = 0;           // that compiling it takes
 };
 
 class Compiler {

@@ -17,10 +17,12 @@ extern "C" {
 namespace torc::node::lua {
 namespace {
 
-// In the table on top of the stack, `guard` takes the place of a function, which is its upvalue.
+// In the table on top of the stack, `guard` takes the place of a function. Its upvalues are that
+// function and _G.
 void put_guard(lua_State* state, const char* name, lua_CFunction guard) {
   lua_getfield(state, -1, name);
-  lua_pushcclosure(state, guard, 1);
+  lua_getglobal(state, "_G");
+  lua_pushcclosure(state, guard, 2);
   lua_setfield(state, -2, name);
 }
 
@@ -34,6 +36,23 @@ void remove_fields(lua_State* state, std::initializer_list<const char*> names) {
 // In the guard's own frame, so that errors name the function as the script has.
 int run_guarded(lua_State* state) {
   return lua_tocfunction(state, lua_upvalueindex(1))(state);
+}
+
+// Lua has no read-only tables, so a script's _G is an empty one that stands for the globals. What
+// passes metatables by has to know that. These are about a guard's first argument.
+bool is_globals(lua_State* state) {
+  return lua_rawequal(state, 1, lua_upvalueindex(2)) != 0;
+}
+
+// REQUIRES: the guarded function does not hand that argument to the script.
+void see_globals(lua_State* state) {
+  if (!is_globals(state)) return;
+  lua_pushvalue(state, LUA_GLOBALSINDEX);
+  lua_replace(state, 1);
+}
+
+int refuse_global(lua_State* state) {
+  raise_words(state, "Attempt to modify a readonly table");
 }
 
 uint64_t length_of_table(lua_State* state) {
@@ -54,6 +73,24 @@ int guard_results(lua_State* state) {
 }
 
 // ---- Base
+
+int guard_raw_read(lua_State* state) {
+  see_globals(state);
+  return run_guarded(state);
+}
+
+int guard_raw_write(lua_State* state) {
+  return is_globals(state) ? refuse_global(state) : run_guarded(state);
+}
+
+// Its upvalues are Lua's `next`, _G, and the guarded `next`, which other tables need not pay for.
+int begin_pairs(lua_State* state) {
+  luaL_checktype(state, 1, LUA_TTABLE);
+  lua_pushvalue(state, lua_upvalueindex(is_globals(state) ? 3 : 1));
+  lua_pushvalue(state, 1);
+  lua_pushnil(state);
+  return 3;
+}
 
 int guard_tonumber(lua_State* state) {
   if (lua_type(state, 1) == LUA_TSTRING) charge(state, lua_objlen(state, 1));
@@ -133,7 +170,7 @@ int guard_rep(lua_State* state) {
 
 int open_string(lua_State* state) {
   luaopen_string(state);
-  remove_fields(state, {"dump"});
+  set_lacking(state, "string", {"dump"});
   for (const char* const name : {"byte", "format", "lower", "reverse", "sub", "upper"})
     put_guard(state, name, guard_results);
   put_guard(state, "rep", guard_rep);
@@ -151,7 +188,7 @@ int guard_concat(lua_State* state) {
 int guard_insert(lua_State* state) {
   const auto length = static_cast<int64_t>(length_of_table(state));
   if (lua_gettop(state) == 3) charge(state, 2 * distance(luaL_checkint(state, 2), length));
-  return run_guarded(state);
+  return guard_raw_write(state);
 }
 
 int guard_remove(lua_State* state) {
@@ -162,6 +199,7 @@ int guard_remove(lua_State* state) {
 }
 
 int guard_all_pairs(lua_State* state) {
+  see_globals(state);
   luaL_checktype(state, 1, LUA_TTABLE);
   for (lua_pushnil(state); lua_next(state, 1) != 0; lua_pop(state, 1)) charge(state, 4);
   return run_guarded(state);
@@ -310,10 +348,14 @@ int open_cjson(lua_State* state) {
   lua_pushboolean(state, 0);
   lua_call(state, 1, 0);
   lua_newtable(state);
-  for (const char* const name : {"encode", "decode", "null"}) {
+  for (const char* const name : {"encode", "decode", "null", "_NAME", "_VERSION"}) {
     lua_getfield(state, -2, name);
     lua_setfield(state, -2, name);
   }
+  set_lacking(
+      state, "cjson",
+      {"decode_invalid_numbers", "decode_max_depth", "encode_invalid_numbers", "encode_keep_buffer",
+       "encode_max_depth", "encode_number_precision", "encode_sparse_array", "new"});
   put_guard(state, "encode", guard_encode);
   put_guard(state, "decode", guard_decode);
   return 1;
@@ -328,19 +370,47 @@ void open_global(lua_State* state, const char* name, lua_CFunction open) {
 }
 
 int miss_global(lua_State* state) {
-  return luaL_error(state, "Script attempted to access nonexistent global variable '%s'",
-                    luaL_checkstring(state, 2));
+  constexpr const char* kWords = "Script attempted to access nonexistent global variable";
+  const std::string_view name = text_argument(state, 2);
+  const bool is_in_redis = name == "coroutine" || name == "load" || name == "loadstring";
+  if (!is_in_redis) return luaL_error(state, "%s '%s'", kWords, lua_tostring(state, 2));
+  Sandbox::of(state).end_at_limit(lua_pushfstring(state, "ERR %s '%s', and nothing is written",
+                                                  kWords, lua_tostring(state, 2)));
 }
 
-int refuse_global(lua_State* state) {
-  raise_words(state, "Attempt to modify a readonly table");
+// Pushes the _G of scripts.
+void push_environment(lua_State* state) {
+  lua_newtable(state);
+  lua_newtable(state);
+  lua_pushvalue(state, LUA_GLOBALSINDEX);
+  lua_setfield(state, -2, "__index");
+  set_function(state, "__newindex", refuse_global);
+  // What getmetatable() shows, since the true one leads to the globals.
+  lua_newtable(state);
+  set_function(state, "__index", miss_global);
+  lua_setfield(state, -2, "__metatable");
+  lua_setmetatable(state, -2);
 }
 
 }  // namespace
 
+void set_lacking(lua_State* state, const char* library, std::initializer_list<const char*> names) {
+  const lua_CFunction end = [](lua_State* inner) -> int {
+    Sandbox::of(inner).end_at_limit(lua_tostring(inner, lua_upvalueindex(1)));
+  };
+  for (const char* const name : names) {
+    lua_pushfstring(state, "ERR the scripts of torc cannot call %s.%s, and nothing is written",
+                    library, name);
+    lua_pushcclosure(state, end, 1);
+    lua_setfield(state, -2, name);
+  }
+}
+
 void open_libraries(lua_State* state) {
   lua_pushcfunction(state, luaopen_base);
   lua_call(state, 0, 0);
+  push_environment(state);
+  lua_setglobal(state, "_G");
   open_global(state, "string", open_string);
   open_global(state, "table", open_table);
   open_global(state, "math", open_math);
@@ -355,23 +425,23 @@ void open_libraries(lua_State* state) {
   put_guard(state, "collectgarbage", guard_collectgarbage);
   put_guard(state, "tonumber", guard_tonumber);
   put_guard(state, "unpack", guard_unpack);
+  put_guard(state, "rawget", guard_raw_read);
+  put_guard(state, "rawset", guard_raw_write);
+  lua_getglobal(state, "next");
+  lua_getglobal(state, "_G");
+  lua_pushvalue(state, LUA_GLOBALSINDEX);
+  put_guard(state, "next", guard_raw_read);
+  lua_pop(state, 1);
+  lua_getglobal(state, "next");
+  lua_pushcclosure(state, begin_pairs, 3);
+  lua_setglobal(state, "pairs");
   set_function(state, "pcall", protected_call);
   set_function(state, "xpcall", protected_call_with_handler);
   lua_newtable(state);
   set_function(state, "__index", miss_global);
   lua_setmetatable(state, -2);
   lua_pop(state, 1);
-
-  lua_newtable(state);
-  lua_newtable(state);
-  lua_pushvalue(state, LUA_GLOBALSINDEX);
-  lua_setfield(state, -2, "__index");
-  set_function(state, "__newindex", refuse_global);
-  lua_pushboolean(state, 0);
-  lua_setfield(state, -2, "__metatable");
-  lua_setmetatable(state, -2);
-  lua_pushvalue(state, -1);
-  lua_setglobal(state, "_G");
+  lua_getglobal(state, "_G");
 }
 
 }  // namespace torc::node::lua

@@ -2,6 +2,8 @@
 // struct. None reads files or loads code, and those that can take long count their work. Pure.
 #pragma once
 
+#include <initializer_list>
+
 #include "daemon/node/values/lua/sandbox.h"
 
 namespace torc::node::lua {
@@ -9,5 +11,8 @@ namespace torc::node::lua {
 // Fills the state's globals, and pushes the environment for a script: it reads them, and has no
 // others. Needs no Sandbox yet.
 void open_libraries(lua_State* state);
+
+// Adds functions that only Redis has to the library on top of the stack. A call aborts the script.
+void set_lacking(lua_State* state, const char* library, std::initializer_list<const char*> names);
 
 }  // namespace torc::node::lua

@@ -114,7 +114,7 @@ class Matcher {
   }
 
   End match(size_t at, std::string_view rest, int depth) {
-    if (depth > kDepthMax) raise_words(state_, "pattern too complex");
+    if (depth > kDepthMax) sandbox_.end_at_limit("ERR pattern too complex, and nothing is written");
     for (sandbox_.charge(2); !rest.empty();) {
       if (rest.front() == '(') return open_capture(at, rest, depth);
       if (rest.front() == ')') return close_capture(at, rest, depth);

@@ -90,7 +90,7 @@ void Sandbox::charge(uint64_t work) {
 }
 
 void Sandbox::end_at_limit(const char* error) {
-  if (limit_met_ == nullptr) limit_met_ = error;
+  if (limit_met_ == nullptr) limit_met_ = given_error_.assign(error).c_str();
   lua_pushnil(state_);
   raise_top(state_);
 }

@@ -7,6 +7,7 @@
 #include <lua.hpp>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 
 #include "daemon/node/values/keyspace.h"
@@ -42,6 +43,7 @@ class Sandbox {
   void charge(uint64_t work);
   // Counts the time so far. False: a limit is met.
   bool may_go_on();
+  // Also for any other error that Redis cannot give. The first one counts.
   [[noreturn]] void end_at_limit(const char* error);
   // The error for the client; null while no limit was met.
   const char* limit_met() const { return limit_met_; }
@@ -71,6 +73,7 @@ class Sandbox {
   size_t bytes_;
   std::optional<std::span<char>> shielded_input_;
   const char* limit_met_ = nullptr;
+  std::string given_error_;  // by end_at_limit()
   lua_State* const state_;
 };
 

@@ -1,10 +1,10 @@
 #include "daemon/node/values/lua/script.h"
 
 #include <algorithm>
-#include <optional>
 #include <utility>
 #include <vector>
 
+#include "daemon/node/values/aborts.h"
 #include "daemon/node/values/command_table.h"
 #include "daemon/node/values/lua/compiler.h"
 #include "daemon/node/values/lua/conversions.h"
@@ -38,7 +38,6 @@ class Run {
                 .random = step.seed(),
                 .step = &step,
                 .database = Caller::of(step).database},
-        published_(keyspace.publications.size()),
         sandbox_(snapshot, keyspace.work, keyspace.is_hurried ? kQuickWorkMax : kWorkMax,
                  &caller_.random, this, image) {}
 
@@ -56,15 +55,12 @@ class Run {
         lua_pcall(state, 2, 0, 0) != 0) {
       error_ = "ERR " + std::string(text_at(state, -1));
     }
+    pb::StepOutcome outcome;
     if (sandbox_.limit_met() != nullptr) {
       error_ = sandbox_.limit_met();
       keyspace_.is_cut_short = keyspace_.is_hurried;
+      outcome.set_aborts(true);
     }
-    if (sandbox_.limit_met() != nullptr || keyspace_.is_cut_short) {
-      if (before_) std::ranges::move(*before_, keyspace_.keys.begin());
-      keyspace_.publications.resize(published_);
-    }
-    pb::StepOutcome outcome;
     error_.empty() ? outcome.set_value(std::move(reply_)) : outcome.set_error(std::move(error_));
     return outcome;
   }
@@ -128,15 +124,29 @@ class Run {
     set_function(state, "sha1hex", member<&Run::sha1hex>);
     set_function(state, "error_reply", error_reply);
     set_function(state, "status_reply", status_reply);
-    // A script writes no log, and only its effects reach the replicas.
-    set_function(state, "log", [](lua_State*) { return 0; });
+    set_lacking(state, "redis", {"acl_check_cmd"});
+    // A script writes no log and has no debugger, and all its effects reach the replicas.
+    for (const char* const name : {"log", "debug", "set_repl"})
+      set_function(state, name, [](lua_State*) { return 0; });
+    set_function(state, "breakpoint", [](lua_State* inner) {
+      lua_pushboolean(inner, 0);
+      return 1;
+    });
     set_function(state, "replicate_commands", [](lua_State* inner) {
       lua_pushboolean(inner, 1);
       return 1;
     });
-    int level = 0;
-    for (const char* const name : {"LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING"}) {
-      lua_pushinteger(state, level++);
+    using Constant = std::pair<const char*, int>;
+    for (const auto& [name, number] : std::initializer_list<Constant>{{"LOG_DEBUG", 0},
+                                                                      {"LOG_VERBOSE", 1},
+                                                                      {"LOG_NOTICE", 2},
+                                                                      {"LOG_WARNING", 3},
+                                                                      {"REPL_NONE", 0},
+                                                                      {"REPL_AOF", 1},
+                                                                      {"REPL_REPLICA", 2},
+                                                                      {"REPL_SLAVE", 2},
+                                                                      {"REPL_ALL", 3}}) {
+      lua_pushinteger(state, number);
       lua_setfield(state, -2, name);
     }
     lua_pushliteral(state, "7.0.0");
@@ -196,6 +206,7 @@ class Run {
 
   int try_call(lua_State* state) {
     answer_.clear();
+    is_command_lacking_ = false;
     refusal_ = take_arguments(state);
     if (refusal_.empty()) refusal_ = run_command({bytes_, spans_});
     // The run is void. If it goes on, it names more of the pages that it lacks.
@@ -203,6 +214,8 @@ class Run {
       refusal_.clear();
       answer_ = "$-1\r\n";
     }
+    if (!refusal_.empty() && (is_command_lacking_ || aborts(refusal_)))
+      sandbox_.end_at_limit(refusal_.c_str());
     sandbox_.charge(bytes_.size() / kBytesPerWork);
     std::string_view resp = answer_;
     refusal_.empty() ? push_reply(state, resp) : push_wrapped(state, "err", refusal_);
@@ -232,16 +245,16 @@ class Run {
     const ValueCommand* const command = find_value_command(arguments[0]);
     if (command == nullptr && arguments.size() == 2 && equals_word(arguments[0], "SELECT"))
       return select(arguments);
+    is_command_lacking_ = command == nullptr && is_in_scripts_of_redis(arguments[0]);
+    if (is_command_lacking_) {
+      return "ERR the scripts of torc cannot call '" + lower_case(arguments[0]) +
+             "', and nothing is written";
+    }
     if (command == nullptr) return "ERR Unknown Redis command called from script";
     if (!command->takes(arguments.size()))
       return "ERR Wrong number of args calling Redis command from script";
     if (std::string objection = objection_to(*command, arguments); !objection.empty())
       return objection;
-    if (command->writes() && !before_) {
-      before_.emplace(keyspace_.keys.begin(), keyspace_.keys.end());
-      for (const Key& key : *before_)
-        keyspace_.work += key.state.value ? key.state.value->size() / kBytesPerWork : 0;
-    }
     return run_call(*command, arguments, caller_, keyspace_, answer_);
   }
 
@@ -280,10 +293,8 @@ class Run {
   Keyspace& keyspace_;
   const UnpackedWords words_;
   Caller caller_;
-  const size_t published_;  // before the script
   bool is_read_only_ = false;
   std::vector<std::string_view> declared_;  // by name
-  std::optional<std::vector<Key>> before_;  // its first write
   std::string reply_;
   std::string error_;
 
@@ -292,6 +303,7 @@ class Run {
   std::vector<Arguments::Span> spans_;
   std::string answer_;
   std::string refusal_;
+  bool is_command_lacking_ = false;  // in torc alone
 
   Sandbox sandbox_;
 };
@@ -321,6 +333,7 @@ pb::StepOutcome run_script(const pb::AtomicStep& step, Keyspace& keyspace) {
   keyspace.work += script.work;
   if (script.error.empty()) return lua::Run(snapshot, script.image, step, keyspace).run(script);
   refusal.set_error(script.error);
+  refusal.set_aborts(script.has_met_limit);
   return refusal;
 }
 

@@ -1,5 +1,6 @@
 // The step SCRIPT: runs a Lua script on the keys that it has declared. As in Redis, what it wrote
-// before an error stays. If it meets a limit (sandbox.h), or uses another key, nothing does. Pure.
+// before an error stays. At a limit (sandbox.h) or another error that Redis cannot give (aborts.h)
+// it ends at once, and its outcome aborts: the caller has to undo it. Pure.
 #pragma once
 
 #include <string>

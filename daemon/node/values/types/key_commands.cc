@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "daemon/node/values/aborts.h"
 #include "daemon/node/values/types/commands.h"
 #include "daemon/node/values/types/stored_collection.h"
 #include "daemon/node/values/types/write_options.h"
@@ -106,7 +107,7 @@ void move_key(Call& call) {
 }
 
 void memory(Call& call) {
-  if (!call.is(1, "USAGE")) return call.fail("ERR torc has MEMORY USAGE only");
+  if (!call.is(1, "USAGE")) return call.fail(kOnlyMemoryUsage);
   if (call.size() < 3) return call.fail("ERR wrong number of arguments for 'memory|usage' command");
   for (size_t i = 3; i < call.size(); i += 2) {
     if (!call.is_option(i, "SAMPLES") || call.integer(i + 1) < 0) call.fail(kSyntaxError);

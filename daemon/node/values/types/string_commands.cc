@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "daemon/node/values/aborts.h"
 #include "daemon/node/values/types/commands.h"
 #include "daemon/node/values/types/helpers.h"
 #include "daemon/node/values/types/write_options.h"
@@ -15,6 +16,9 @@ constexpr ValueType kString = ValueType::kString;
 
 // Of the value that the command would leave.
 void check_value_bytes(Call& call, size_t bytes) {
+  constexpr size_t kBytesMaxOfRedis = 512 << 20;
+  if (bytes > kBytesMaxOfRedis)
+    call.fail("ERR string exceeds maximum allowed size (proto-max-bulk-len)");
   if (bytes > kValueBytesMax)
     call.fail("TOOBIG value of " + std::to_string(bytes) + " bytes, at most " +
               std::to_string(kValueBytesMax));
@@ -46,7 +50,7 @@ bool set_string(Call& call, const SetOptions& options) {
   if (options.condition == kPresent && !call.exists(1)) return false;
   if (options.condition == kEqual && !has_string(call, options.expected)) return false;
   Key& key = call.key(1);
-  if (key.state.type == ValueType::kCausal) call.fail(kCausalKey);
+  if (key.state.type == ValueType::kCausal) call.fail(kOverwritesCausalKey);
   check_value_bytes(call, options.value.size());
   if (call.failed()) return false;
   call.put(key, {std::string(options.value), key.state.expires_at_ms});
@@ -103,7 +107,7 @@ void mset(Call& call) {
   const bool only_new = call.is(0, "MSETNX");
   for (size_t i = 1; i < call.size(); i += 2) {
     if (only_new && call.exists(i)) return call.reply.integer(0);
-    if (call.key(i).state.type == ValueType::kCausal) call.fail(kCausalKey);
+    if (call.key(i).state.type == ValueType::kCausal) call.fail(kOverwritesCausalKey);
     if (call[i + 1].size() > kValueBytesMax) call.fail("TOOBIG a value has at most 16 MiB");
   }
   for (size_t i = 1; i < call.size(); i += 2) call.put(i, {.value = std::string(call[i + 1])});

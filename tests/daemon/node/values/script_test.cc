@@ -53,6 +53,90 @@ TEST_CASE("script: a limit ends it, whatever it catches, and nothing is written"
   }
 }
 
+TEST_CASE("script: an error that Redis cannot give aborts it, and the transaction around it") {
+  for (const std::string fault : {
+           "redis.pcall('SETRANGE', KEYS[1], 2^25, 'x')",
+           "redis.pcall('GET', ('k'):rep(1e5))",
+           "redis.pcall('GET', '\\255\\0torc\\0reserved\\0')",
+           "local s = ('x'):rep(2^10):rep(2^14) redis.pcall('ECHO', s, s, s)",
+           "redis.pcall('PUBLISH', '__torc__:members', 'x')",
+           "redis.pcall('TTL', KEYS[1])",  // the time is not known
+           "redis.pcall('keys', '*')",
+           "redis.pcall('MEMORY', 'STATS')",
+           "redis.acl_check_cmd('GET', 'k')",
+           "cjson.encode_sparse_array(true)",
+           "string.dump(function() end)",
+           "coroutine.wrap(function() end)()",
+           "loadstring('return 1')",
+           "string.find(('a'):rep(300), ('a?'):rep(300))",
+       }) {
+    for (const std::string& guarded :
+         {fault, "pcall(function() " + fault + " end)",
+          "xpcall(function() " + fault + " end, function() return 1 end)"}) {
+      CAPTURE(guarded);
+      const AtomicState before{"before", 5000};
+      const pb::AtomicStep script = script_step(
+          "redis.call('APPEND', KEYS[1], '!') redis.call('PUBLISH', 'c', 'm') " + guarded, {"k"});
+      for (const bool is_alone : {true, false}) {
+        pb::AtomicCommand command;
+        if (!is_alone) command = sim::command_from({{"APPEND", "k", "?"}, {"PUBLISH", "c", "m"}});
+        *command.add_steps() = script;
+        AtomicState state = before;
+        const pb::AtomicOutcome outcome = sim::apply_to(state, command);
+        CHECK(outcome.steps(0).aborts());
+        CHECK(outcome.steps(0).error() != "");
+        CHECK(outcome.publications().empty());
+        CHECK(state == before);
+      }
+    }
+  }
+}
+
+TEST_CASE("script: an error that Redis gives too leaves its writes") {
+  for (const std::string fault : {
+           "redis.call('LPUSH', KEYS[1], 'x')",
+           "redis.call('NOSUCH')",
+           "redis.call('CONFIG', 'GET', 'save')",
+           "redis.call('SETRANGE', KEYS[1], 2^30, 'x')",
+           "return nosuch",
+           "error({err = 'TOOBIG of its own'})",
+       }) {
+    CAPTURE(fault);
+    pb::AtomicCommand command;
+    *command.add_steps() = script_step("redis.call('SET', KEYS[1], 'after') " + fault, {"k"});
+    AtomicState state{"before"};
+    const pb::AtomicOutcome outcome = sim::apply_to(state, command);
+    CHECK(outcome.steps(0).error() != "");
+    CHECK_FALSE(outcome.steps(0).aborts());
+    CHECK(state == AtomicState{"after"});
+  }
+}
+
+TEST_CASE("script: one key too many aborts it") {
+  Key key{.name = "k1", .state = {"a"}};
+  Keyspace keyspace{.keys = {&key, 1}};
+  pb::AtomicCommand command;
+  *command.add_steps() = script_step("for i = 1, 100005 do redis.pcall('DEL', 'k' .. i) end");
+  CHECK(apply(command, keyspace).steps(0).error().starts_with("TOOBIG"));
+  CHECK(key.state == AtomicState{"a"});
+  CHECK_FALSE(key.is_written);
+}
+
+TEST_CASE("script: it sees its globals in _G, and has no way to change them") {
+  AtomicState state;
+  CHECK(run(script_step("return rawget(_G, 'redis') == redis"), state) == ":1\r\n");
+  for (const std::string change : {
+           "rawset(_G, 'x', 1)",
+           "table.insert(_G, 1)",
+           "rawget(_G, '_G').x = 1",
+           "select(2, pairs(_G)).x = 1",
+           "for name, value in pairs(_G) do if name == '_G' then value.redis = nil end end",
+       }) {
+    CAPTURE(change);
+    CHECK(run(script_step(change), state).contains("Attempt to modify a readonly table"));
+  }
+}
+
 TEST_CASE("script: what would crash a plain Lua is an error") {
   for (const char* const script : {
            "return unpack({}, -2^31, 2^31 - 1)",
@@ -78,7 +162,7 @@ TEST_CASE("script: it sees no files and no code, and leaves nothing behind") {
        {"package", "require", "os", "io", "debug", "load", "loadstring", "dofile", "getfenv"})
     CHECK(run(script_step("return " + name), state)
               .contains("nonexistent global variable '" + name + "'"));
-  CHECK(run(script_step("string.len = nil rawset(_G, 'x', 1) return x"), state) == ":1\r\n");
+  CHECK(run(script_step("string.len = nil return 1"), state) == ":1\r\n");
   CHECK(run(script_step("return ('abc'):len()"), state) == ":3\r\n");
   CHECK(run(script_step("return x"), state).starts_with("ERR"));
 }
@@ -198,10 +282,9 @@ TEST_CASE("script: the largest value is read beside short answers, as in a trans
     pb::AtomicCommand command;
     for (int i = 0; i < 4000; ++i) *command.add_steps() = call_step({"STRLEN", "k"});
     *command.add_steps() = read;
+    CHECK((sim::apply_to(state, command).steps(4000).value() == bulk));
     *command.add_steps() = read;
-    const pb::AtomicOutcome outcome = sim::apply_to(state, command);
-    CHECK((outcome.steps(4000).value() == bulk));
-    CHECK(outcome.steps(4001).error().starts_with("TOOBIG"));
+    CHECK(sim::apply_to(state, command).steps(4001).error().starts_with("TOOBIG"));
   }
   CHECK((run(call_step({"MGET", "k"}), state) == "*1\r\n" + bulk));
 }

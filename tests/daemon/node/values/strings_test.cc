@@ -100,7 +100,6 @@ TEST_CASE("strings: a write whose reply has no room changes nothing") {
                                                {"GETEX", "k", "EX", "1"}}) {
     AtomicState state = before;
     const pb::AtomicOutcome outcome = sim::apply_to(state, command_from({{"GET", "k"}, write}));
-    CHECK(outcome.steps(0).error().empty());
     CHECK(outcome.steps(1).error() == "TOOBIG the answers have more than 16 MiB together");
     CHECK((state == before));
   }
@@ -109,8 +108,8 @@ TEST_CASE("strings: a write whose reply has no room changes nothing") {
 TEST_CASE("strings: the zeros of SETRANGE are limited for all steps together") {
   const Words far{"SETRANGE", "k", std::to_string(10 << 20), "x"};
   AtomicState state;
+  CHECK(sim::apply_to(state, command_from({far, {"DEL", "k"}})).steps(0).error().empty());
   const pb::AtomicOutcome outcome = sim::apply_to(state, command_from({far, {"DEL", "k"}, far}));
-  CHECK(outcome.steps(0).error().empty());
   CHECK(outcome.steps(2).error().starts_with("TOOBIG"));
 }
 

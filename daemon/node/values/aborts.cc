@@ -1,0 +1,34 @@
+#include "daemon/node/values/aborts.h"
+
+#include <algorithm>
+#include <array>
+
+#include "daemon/node/values/call.h"
+#include "daemon/node/values/words.h"
+
+namespace torc::node {
+
+bool aborts(std::string_view error) {
+  // Their codes are those of Redis.
+  constexpr auto kOthers =
+      std::to_array<std::string_view>({kReservedKey, kUnnamedKey, kOnlyMemoryUsage,
+                                       kOverwritesCausalKey, kDamagedCollection, kMembersChannelError});
+  return error.starts_with("TOOBIG ") || error.starts_with("UNAVAILABLE ") ||
+         std::ranges::contains(kOthers, error);
+}
+
+bool is_in_scripts_of_redis(std::string_view command) {
+  // Those without the flag "noscript" in its answer to COMMAND.
+  // clang-format off
+  constexpr auto kNames = std::to_array<std::string_view>({
+      "ASKING", "CLUSTER", "COMMAND", "DBSIZE", "DUMP", "FLUSHALL", "FLUSHDB", "GEOADD", "GEODIST",
+      "GEOHASH", "GEOPOS", "GEORADIUS", "GEORADIUSBYMEMBER", "GEORADIUSBYMEMBER_RO", "GEORADIUS_RO",
+      "GEOSEARCH", "GEOSEARCHSTORE", "INFO", "KEYS", "LASTSAVE", "LCS", "LOLWUT", "MIGRATE",
+      "OBJECT", "PFDEBUG", "PFSELFTEST", "PUBSUB", "RANDOMKEY", "READONLY", "READWRITE", "RESTORE",
+      "RESTORE-ASKING", "SCAN", "SLOWLOG", "SWAPDB"});
+  // clang-format on
+  return std::ranges::any_of(
+      kNames, [command](std::string_view name) { return equals_word(command, name); });
+}
+
+}  // namespace torc::node
