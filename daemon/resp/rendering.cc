@@ -170,6 +170,8 @@ void render_transaction(const std::vector<QueuedAnswer>& answers, node::Reply& r
   if (const auto* error = std::get_if<node::ErrorReply>(&reply)) return writer.error(*error);
   auto& atomic = std::get<node::AtomicReply>(reply);
   if (atomic.outcome.is_changed()) return writer.null_array();
+  if (atomic.outcome.steps_size() > 0 && atomic.outcome.steps(0).aborts())
+    return writer.error(atomic.outcome.steps(0).error());
   writer.array(answers.size());
   int step = 0;
   for (const QueuedAnswer& answer : answers) {

@@ -156,7 +156,7 @@ void set_at(const Arguments& arguments, Connection& connection, Action& action) 
       if (named != node::ValueType::kString &&
           storage::count_elements(arguments[2]) > kElementsMax &&
           storage::count_elements(arguments[2]) < arguments[2].size()) {
-        return answer_error("TOOBIG the value has too many elements for one command", action);
+        return answer_refusal("TOOBIG the value has too many elements for one command", action);
       }
       if (!named || !storage::is_well_formed(*named, arguments[2]))
         return answer_error("ERR the value is not one of this type, as a backup holds it", action);
