@@ -89,6 +89,15 @@ void Gossip::Impl::set_tags(Tags tags, Instant now) {
   env_.on_member_changed(self_.member);
 }
 
+void Gossip::Impl::set_ready(bool is_ready, Instant now) {
+  if (left_ || is_ready != self_.member.is_unready) return;
+  self_.member.is_unready = !is_ready;
+  ++self_.member.incarnation;
+  spread(self_, now);
+  // All members of a large cluster can change at once.
+  if (live_members() <= kSmallCluster) announce(self_);
+}
+
 void Gossip::Impl::leave(Instant now) {
   if (left_ || !started_) return;
   self_.member.liveness = Liveness::kLeft;
@@ -386,6 +395,9 @@ void Gossip::outbid(Instant now) {
 }
 void Gossip::set_tags(Tags tags, Instant now) {
   impl_->set_tags(std::move(tags), now);
+}
+void Gossip::set_ready(bool is_ready, Instant now) {
+  impl_->set_ready(is_ready, now);
 }
 void Gossip::greet(const Address& peer) {
   impl_->env_.send_push_pull(peer, impl_->whole_state(false));

@@ -41,6 +41,7 @@ struct MemberInfo {
   uint64_t start = 0;         // a random number of the member's process; 0 when unknown
   std::string client_host{};  // the host name by which clients call `client`; empty: it has none
   Tags tags{};
+  bool is_unready = false;  // it runs, and cannot serve clients
 };
 
 // memberlist's LAN defaults (hashicorp/memberlist, config.go, DefaultLANConfig).
@@ -84,7 +85,8 @@ class GossipEnv {
   virtual void send_packet_by_stream(const Address& to, const pb::GossipPacket& packet) = 0;
   virtual void send_push_pull(const Address& to, const pb::PushPull& state) = 0;
   virtual uint64_t random() = 0;
-  // A member is new, or its liveness, address or tags have changed. This daemon: set_tags().
+  // A member is new, or its liveness, address, tags or readiness have changed. This daemon:
+  // set_tags().
   virtual void on_member_changed(const MemberInfo& member) = 0;
   // Others believe that this daemon's id lives at another address, under another start: a second
   // process runs under it, or an earlier one has. They go on believing it until outbid() is called.
@@ -112,6 +114,8 @@ class Gossip {
   void outbid(Instant now);
   // Replaces the tags of this daemon, and tells the others. REQUIRES: change_tags() has made them.
   void set_tags(Tags tags, Instant now);
+  // Tells the others whether this daemon can serve clients, if that has changed.
+  void set_ready(bool is_ready, Instant now);
   // Exchanges what is known with whichever member runs at this address.
   void greet(const Address& peer);
   // The topology's version, sent in every packet.

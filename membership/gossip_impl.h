@@ -32,6 +32,7 @@ class Gossip::Impl : public ProbeHost {
   // Forgets the member; it may be learnt again.
   void forget(NodeId id);
   void set_tags(Tags tags, Instant now);
+  void set_ready(bool is_ready, Instant now);
   void set_wall_clock(Now now) { detector_.set_wall_clock(now); }
   void leave(Instant now);
   void on_time(Instant now);

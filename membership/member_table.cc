@@ -42,14 +42,15 @@ MemberTable::Outcome MemberTable::apply(const Rumor& rumor, Instant now) {
   const bool other_liveness = rumor.member.liveness != known.member.liveness;
   const bool other_address =
       rumor.member.peer != known.member.peer || rumor.member.client != known.member.client;
-  const bool other_tags = rumor.member.tags != known.member.tags;
+  const bool other_offer =
+      rumor.member.tags != known.member.tags || rumor.member.is_unready != known.member.is_unready;
   const Instant since = other_liveness ? now : known.member.since;
   live_ += membership::is_live(rumor.member.liveness);
   live_ -= membership::is_live(known.member.liveness);
   starts_digest_ += start_hash(rumor.member) - start_hash(known.member);
   known = rumor;
   known.member.since = since;
-  return other_liveness || other_address || other_tags ? Outcome::kChanged : Outcome::kRenewed;
+  return other_liveness || other_address || other_offer ? Outcome::kChanged : Outcome::kRenewed;
 }
 
 NodeId MemberTable::longest_gone_stranger() const {

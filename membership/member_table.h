@@ -24,8 +24,8 @@ class MemberTable {
   enum class Outcome {
     kOld,      // nothing new, or not kept
     kStale,    // older than what is known here
-    kRenewed,  // a newer incarnation or accuser, but the same liveness, addresses and tags
-    kChanged,  // another liveness or address, or other tags
+    kRenewed,  // a newer incarnation or accuser, and nothing else
+    kChanged,  // another liveness, address or readiness, or other tags
     kLearnt,   // the first rumor about this member
   };
 

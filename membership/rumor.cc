@@ -8,7 +8,7 @@ namespace {
 
 auto precedence(const MemberInfo& member) {
   return std::tie(member.incarnation, member.liveness, member.peer, member.client, member.name,
-                  member.version, member.start, member.client_host, member.tags);
+                  member.version, member.start, member.client_host, member.tags, member.is_unready);
 }
 
 std::optional<Liveness> decode_liveness(pb::Liveness liveness) {
@@ -79,6 +79,7 @@ void encode(const Rumor& rumor, pb::MemberState* state) {
   state->set_start(member.start);
   state->set_client_host(member.client_host);
   state->set_tags(encode_tags(member.tags));
+  state->set_is_unready(member.is_unready);
 }
 
 std::optional<Rumor> decode(const pb::MemberState& state) {
@@ -104,6 +105,7 @@ std::optional<Rumor> decode(const pb::MemberState& state) {
   rumor.member.version = state.version();
   rumor.member.start = state.start();
   rumor.member.client_host = state.client_host();
+  rumor.member.is_unready = state.is_unready();
   rumor.accuser = NodeId{state.accuser()};
   rumor.port_is_closed = state.port_is_closed();
   return rumor;

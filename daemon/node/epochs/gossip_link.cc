@@ -33,6 +33,7 @@ void GossipLink::start(uint64_t restarts) {
   self.since = runtime_.now.at;
   self.version = runtime_.config.version;
   self.start = runtime_.disk_mark.start;
+  self.is_unready = true;
   gossip_ = std::make_unique<membership::Gossip>(runtime_.config.gossip, std::move(self), *this);
   cluster_.gossip = gossip_.get();
   gossip_->start(runtime_.now.at);
