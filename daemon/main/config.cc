@@ -269,6 +269,7 @@ class Checker {
     refuse_shared("client", config.client, "http", config.http);
     refuse_shared("peer", config.peer, "http", config.http);
     read_redis_cluster(config);
+    read_sentinel_name(config);
     if (const Setting* s = find("cluster-key")) {
       if (s->text.empty()) fail(*s, "expected a file");
       config.cluster_key = s->text;
@@ -326,6 +327,16 @@ class Checker {
     if (node.port == config.client.port) fail(*s, "expected another port than that of --client");
     // Redis writes an IPv6 address without brackets.
     std::erase_if(node.host, [](char c) { return c == '[' || c == ']'; });
+  }
+
+  // Libraries split the messages that contain it at blanks.
+  void read_sentinel_name(Config& config) {
+    const Setting* s = find("sentinel-name");
+    if (s == nullptr) return;
+    const auto is_visible = [](char c) { return c > ' ' && c <= '~'; };
+    if (s->text.empty() || s->text.size() > 128 || !std::ranges::all_of(s->text, is_visible))
+      return fail(*s, "expected 1 to 128 printable ASCII characters without a blank");
+    config.sentinel_name = s->text;
   }
 
   void read_seed(const Setting& setting, Config& config) {

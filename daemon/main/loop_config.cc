@@ -27,6 +27,7 @@ shell::EventLoopConfig loop_config(const Config& config) {
   loop.node.is_weight_given = config.is_weight_given;
   loop.node.is_rack_given = config.is_rack_given;
   loop.node.tags = config.tags;
+  loop.node.sentinel_name = config.sentinel_name;
   loop.node.bootstrap = config.bootstrap;
   loop.node.bootstrap_wait = node::Bootstrap::kWait;
   loop.node.bootstrap_expect = config.bootstrap_expect;

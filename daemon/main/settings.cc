@@ -63,6 +63,8 @@ constexpr std::array kOptions = {
         "redis-cluster", Kind::kText, "HOST:PORT",
         "a second port at the address of --client, for clients of a Redis Cluster. They are told "
         "of one node, HOST, which should resolve to all daemons"},
+    Option{"sentinel-name", Kind::kText, "NAME",
+           "the master for which clients of a Redis Sentinel ask; the same on all machines [torc]"},
     Option{"cluster-key", Kind::kPath, "FILE",
            "the key that all daemons share; it encrypts and authenticates their traffic"},
     Option{"weight", Kind::kNumber, "NUMBER",

@@ -40,6 +40,22 @@ std::vector<size_t> channel_places(const Command& command, const Arguments& argu
   return places;
 }
 
+// Whether it begins or ends listening to a Sentinel, which takes no right. The other messages of a
+// pattern reach only a user who may receive them.
+bool is_for_sentinel(const Command& command, const Arguments& arguments) {
+  if (command.handler != handlers::subscribe || arguments.size() < 2) return false;
+  const bool has_patterns = command.name.starts_with('P');
+  for (size_t i = 1; i < arguments.size(); ++i) {
+    if (!has_patterns) {
+      if (!node::is_sentinel_channel(arguments[i])) return false;
+    } else if (arguments[i].size() <= node::kPatternBytesMax) {
+      const node::Glob pattern(arguments[i]);
+      if (pattern.matches(node::kSwitchChannel) || pattern.matches(node::kDownChannel)) return true;
+    }
+  }
+  return !has_patterns;
+}
+
 }  // namespace
 
 bool is_permitted(const User& user, const Command& command, const Arguments& arguments,
@@ -49,7 +65,7 @@ bool is_permitted(const User& user, const Command& command, const Arguments& arg
     return user.may_flush || refuse(user, command, "flush", action);
   }
   if ((command.reads() || (command.group == "pubsub" && !command.publishes())) && !user.may_read) {
-    return refuse(user, command, "read", action);
+    return is_for_sentinel(command, arguments) || refuse(user, command, "read", action);
   }
   if ((command.writes() || command.publishes()) && !user.may_write) {
     return refuse(user, command, "write", action);
@@ -92,7 +108,7 @@ bool is_permitted(const User& user, const Command& command, const Arguments& arg
       answer_error("TOOBIG " + node::long_key_error().message, action);
       return false;
     }
-    if (command.group == "pubsub" && arguments[i] == node::kMembersChannel) continue;
+    if (command.group == "pubsub" && node::is_reserved_channel(arguments[i])) continue;
     if (node::any_matches(user.keys, arguments[i], steps)) continue;
     answer_error("NOPERM user '" + user.name + "' may not use the " +
                      (command.group == "pubsub" ? "channel '" : "key '") +

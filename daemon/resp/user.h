@@ -28,6 +28,10 @@ struct User {
     uint64_t steps = 0;
     return channel == node::kMembersChannel || node::any_matches(keys, channel, steps);
   }
+  // Every user has to find a daemon.
+  bool may_receive(std::string_view channel) const {
+    return node::is_sentinel_channel(channel) || (may_read && may_use(channel));
+  }
   // Patterns are compared as they are written.
   bool has_rights_of(const User& other) const {
     const auto is_kept = [&](const node::Glob& glob) { return std::ranges::count(keys, glob) > 0; };

@@ -48,6 +48,7 @@ struct NodeConfig {
   uint32_t weight = 1;      // 0: it joins as a member without data
   std::string rack;
   membership::Tags tags;
+  std::string sentinel_name = "torc";  // of the master for which clients ask
   // The operator has set them. They count only for a newcomer; a member warns if it has others.
   bool is_weight_given = false;
   bool is_rack_given = false;

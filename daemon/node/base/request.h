@@ -2,6 +2,8 @@
 // format. Plain values.
 #pragma once
 
+#include <algorithm>
+#include <array>
 #include <atomic>
 #include <chrono>
 #include <cstdint>
@@ -16,6 +18,7 @@
 #include "daemon/node/base/atomic.pb.h"
 #include "daemon/node/base/change_steps.h"
 #include "daemon/node/base/glob.h"
+#include "membership/address.h"
 #include "membership/instant.h"
 #include "storage/backup.h"
 #include "storage/causal.h"
@@ -243,10 +246,23 @@ struct HotKeysRequest {
 // What a client can subscribe to; and kKey, which only a daemon does (blocking/wakeups.h).
 enum class TopicKind : uint8_t { kChannel, kPattern, kShardChannel, kKey };
 
-// Each daemon tells its own clients there what it learns of the members. No client can publish
-// there.
+// Each daemon tells its own clients there what it learns of the members.
 constexpr std::string_view kMembersChannel = "__torc__:members";
-constexpr std::string_view kMembersChannelError = "ERR only torc itself publishes on this channel";
+// And there, as a Sentinel, that their daemon has gone (sentinel/README.md).
+constexpr std::string_view kSwitchChannel = "+switch-master";
+constexpr std::string_view kDownChannel = "+sdown";
+// Libraries subscribe to the others in the same command. Nothing is sent there.
+inline bool is_sentinel_channel(std::string_view channel) {
+  constexpr auto kChannels = std::to_array<std::string_view>(
+      {kSwitchChannel, kDownChannel, "-sdown", "+odown", "-odown", "+reboot", "+sentinel", "+slave",
+       "+slave-reconf-done", "+replica-reconf-done"});
+  return std::ranges::find(kChannels, channel) != kChannels.end();
+}
+// No client can publish there.
+inline bool is_reserved_channel(std::string_view channel) {
+  return channel == kMembersChannel || is_sentinel_channel(channel);
+}
+constexpr std::string_view kReservedChannelError = "ERR only torc itself publishes on this channel";
 
 // Answered with the number of receivers.
 struct PublishRequest {
@@ -264,6 +280,7 @@ struct SubscribeRequest {
   TopicKind kind = TopicKind::kChannel;
   Protocol protocol = Protocol::kResp2;
   std::vector<std::string> names{};
+  Address client{};  // where the connection comes from
 };
 // PUBSUB, about the whole cluster. Answered by a TextReply in RESP.
 struct TopicsRequest {
@@ -271,6 +288,22 @@ struct TopicsRequest {
   TopicKind kind = TopicKind::kChannel;
   std::vector<std::string> words{};  // one pattern, or names
   VisibleKeys visible{};
+};
+
+// SENTINEL. Answered at once, whatever the state of the daemon, by a TextReply in RESP or an error.
+struct SentinelRequest {
+  enum class Verb : uint8_t {
+    kAddress,  // GET-MASTER-ADDR-BY-NAME
+    kMaster,
+    kMasters,
+    kReplicas,
+    kSentinels,
+    kCheckQuorum,
+    kMyId,
+  } verb;
+  std::string name{};  // of the master; kMasters and kMyId have none
+  Address client{};    // where the connection comes from
+  Protocol protocol = Protocol::kResp2;
 };
 
 // CLIENT LIST and CLIENT KILL. The server of the clients answers it, not the Node.
@@ -378,7 +411,8 @@ using Request =
                  PlanRequest, CommitRequest, AbortRequest, MigrationRequest, RepairRequest,
                  AcceptLossRequest, BackupRequest, AutopilotRequest, HotKeysRequest,
                  TransactionRequest, ScriptRequest, FlushRequest, PublishRequest, SubscribeRequest,
-                 TopicsRequest, ClientsRequest, TagRequest, BlockingRequest, UnblockRequest>;
+                 TopicsRequest, ClientsRequest, TagRequest, BlockingRequest, UnblockRequest,
+                 SentinelRequest>;
 
 template <typename... Kinds>
 bool is_one_of(const Request& request) {

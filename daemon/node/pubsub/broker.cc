@@ -9,6 +9,18 @@
 
 namespace torc::node {
 
+namespace {
+
+std::shared_ptr<const pb::Publication> publication_on(std::string_view channel,
+                                                      std::string payload) {
+  auto publication = std::make_shared<pb::Publication>();
+  publication->set_channel(std::string(channel));
+  publication->set_payload(std::move(payload));
+  return publication;
+}
+
+}  // namespace
+
 size_t Broker::cost_of(const std::string& topic) {
   // A pattern has a table of its own, and is tried on every message.
   return is_topic_of(TopicKind::kPattern, topic) ? 4096 + 32 * topic.size() : 64 + topic.size();
@@ -46,11 +58,13 @@ void Broker::on_subscribe(RequestId id, const SubscribeRequest& request) {
   reply.subscriptions = subscribers_[connection].counts;
   if (reply.subscriptions.all() == 0) subscribers_.erase(connection);
   interests_.spread();
-  if (adds) {
+  // No other member publishes on the channels of a Sentinel, so none has to know first.
+  if (adds && !std::ranges::all_of(request.names, is_sentinel_channel)) {
     subscribing_.push_back({id, interests_.version(), std::move(reply)});
   } else if (request.verb != kClose) {
-    runtime_.reply(id, std::move(reply));
+    answer_subscriber(id, std::move(reply));
   }
+  if (on_subscriber_changed) on_subscriber_changed(connection, request.client);
 }
 
 // The subscription stands, as at a Redis whose notifications are off.
@@ -101,13 +115,20 @@ void Broker::confirm(uint32_t connection, const SubscribeRequest& request, const
       request.kind == TopicKind::kShardChannel ? counts.shard_channels : others));
 }
 
+void Broker::answer_subscriber(RequestId id, SubscribeReply reply) {
+  runtime_.reply(id, std::move(reply));
+  const auto found = subscribers_.find(connection_of(id));
+  if (found == subscribers_.end()) return;
+  found->second.unconfirmed.clear();
+  for (MessageReply& message : std::exchange(found->second.held, {}))
+    runtime_.env.answer(first_request_of(found->first), std::move(message));
+}
+
 void Broker::answer_waiting() {
   for (; !subscribing_.empty() && interests_.is_spread(subscribing_.front().version);
        subscribing_.pop_front()) {
     Subscribing& first = subscribing_.front();
-    if (const auto found = subscribers_.find(connection_of(first.id)); found != subscribers_.end())
-      found->second.unconfirmed.clear();
-    runtime_.reply(first.id, std::move(first.reply));
+    answer_subscriber(first.id, std::move(first.reply));
   }
   if (publishing_.empty() || outboxes_.is_behind()) return;
   for (const auto& [id, receivers] : std::exchange(publishing_, {}))
@@ -135,10 +156,34 @@ int64_t Broker::publish(const std::shared_ptr<const pb::Publication>& publicatio
 }
 
 void Broker::announce(std::string_view channel, std::string payload) {
-  const auto publication = std::make_shared<pb::Publication>();
-  publication->set_channel(std::string(channel));
-  publication->set_payload(std::move(payload));
-  deliver(publication);
+  deliver(publication_on(channel, std::move(payload)));
+}
+
+void Broker::tell(uint32_t connection, std::string_view channel, std::string payload) {
+  for (MessageReply& message :
+       messages_for(connection, publication_on(channel, std::move(payload)))) {
+    Subscriber& subscriber = subscribers_.at(connection);
+    if (subscriber.unconfirmed.empty()) {
+      runtime_.env.answer(first_request_of(connection), std::move(message));
+    } else {
+      subscriber.held.push_back(std::move(message));
+    }
+  }
+}
+
+bool Broker::listens(uint32_t connection, std::string_view channel) const {
+  return !messages_for(connection, publication_on(channel, {})).empty();
+}
+
+std::vector<MessageReply> Broker::messages_for(
+    uint32_t connection, const std::shared_ptr<const pb::Publication>& publication) const {
+  std::vector<MessageReply> messages;
+  interests_.own().match(*publication, [&](const std::string& topic, uint32_t) {
+    if (!listeners_.at(topic).contains(connection)) return;
+    messages.push_back({publication});
+    if (is_topic_of(TopicKind::kPattern, topic)) messages.back().pattern = topic.substr(1);
+  });
+  return messages;
 }
 
 int64_t Broker::deliver(const std::shared_ptr<const pb::Publication>& publication) {

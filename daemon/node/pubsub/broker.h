@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -32,6 +33,11 @@ class Broker {
   int64_t publish(const std::shared_ptr<const pb::Publication>& publication);
   // To the subscribers at this daemon alone.
   void announce(std::string_view channel, std::string payload);
+  // To one of them, if it listens there. While its SUBSCRIBE waits, the message waits too.
+  void tell(uint32_t connection, std::string_view channel, std::string payload);
+  bool listens(uint32_t connection, std::string_view channel) const;
+  // Called when the subscriptions of a connection have changed, with SubscribeRequest::client.
+  std::function<void(uint32_t connection, const Address& client)> on_subscriber_changed;
 
   void on_message(pb::Envelope& message);
   void on_view_changed() { interests_.on_view_changed(); }
@@ -57,6 +63,7 @@ class Broker {
     SubscriptionCounts counts{};  // of these
     // What it has just asked for: it gets no such message before its answer.
     std::set<std::string> unconfirmed{};
+    std::vector<MessageReply> held{};  // by tell(), until that answer
   };
 
   static size_t cost_of(const std::string& topic);
@@ -70,6 +77,10 @@ class Broker {
   // Calls `visit` with the Topics of each living member, as far as they are known.
   template <typename Visit>
   void visit_topics(Visit visit) const;
+  // One for each subscription of the connection that the publication matches.
+  std::vector<MessageReply> messages_for(
+      uint32_t connection, const std::shared_ptr<const pb::Publication>& publication) const;
+  void answer_subscriber(RequestId id, SubscribeReply reply);
   void answer_waiting();
 
   Runtime& runtime_;

@@ -47,6 +47,9 @@ TORC_HANDLER(pubsub);
 // cluster_commands.cc
 TORC_HANDLER(cluster);
 TORC_HANDLER(accept);
+// sentinel_commands.cc
+TORC_HANDLER(sentinel);
+TORC_HANDLER(role);
 // transaction_commands.cc
 TORC_HANDLER(multi);
 TORC_HANDLER(exec);
@@ -128,6 +131,8 @@ std::optional<node::Level> parse_level(std::string_view text, bool is_read, Acti
 // [LEVEL l] from argument number `from` to the end; `otherwise` if it is not there.
 std::optional<node::Level> level_option(const Arguments& arguments, size_t from, bool is_read,
                                         node::Level otherwise, Action& action);
+// Where the connection comes from.
+Address client_of(const Connection& connection);
 // The patterns of the keys, and channels, that the user may see.
 node::VisibleKeys keys_of(const UserPtr& user);
 

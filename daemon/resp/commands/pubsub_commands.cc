@@ -30,8 +30,8 @@ namespace handlers {
 
 void publish(const Arguments& arguments, Connection& connection, Action& action) {
   if (!channels_in(arguments, 1, 2, action) || !check_value(arguments[2], action)) return;
-  if (arguments[1] == node::kMembersChannel)
-    return answer_refusal(std::string(node::kMembersChannelError), action);
+  if (node::is_reserved_channel(arguments[1]))
+    return answer_refusal(std::string(node::kReservedChannelError), action);
   if (connection.transaction.is_open) return call(arguments, connection, action);
   auto publication = std::make_shared<pb::Publication>();
   publication->set_channel(std::string(arguments[1]));
@@ -50,7 +50,7 @@ void subscribe(const Arguments& arguments, Connection& connection, Action& actio
                                : name.starts_with('p') ? node::TopicKind::kPattern
                                                        : node::TopicKind::kShardChannel;
   request(node::SubscribeRequest{name.contains("unsub") ? Verb::kRemove : Verb::kAdd, kind,
-                                 connection.protocol, *std::move(names)},
+                                 connection.protocol, *std::move(names), client_of(connection)},
           Rendering::kReply, action);
   action.is_barrier = true;
 }

@@ -130,7 +130,7 @@ void time(Call& call) {
 // The message goes out when the command has happened.
 void publish(Call& call) {
   constexpr size_t kFrameBytes = 16;
-  if (call[1] == kMembersChannel) return call.fail(kMembersChannelError);
+  if (is_reserved_channel(call[1])) return call.fail(kReservedChannelError);
   const size_t bytes = call[1].size() + call[2].size() + kFrameBytes;
   if (bytes > call.keyspace.room) return call.fail(kTooMuch);
   call.keyspace.room -= bytes;
