@@ -216,6 +216,10 @@ bool Node::Impl::on_command(RequestId id, Request& request) {
     on_info(id, std::move(*info));
     return true;
   }
+  if (const auto* const question = std::get_if<SentinelRequest>(&request)) {
+    sentinel_.on_request(id, *question);
+    return true;
+  }
   // Never refused, since nobody would ask again.
   if (const auto* const subscribe = std::get_if<SubscribeRequest>(&request);
       subscribe != nullptr && subscribe->verb == SubscribeRequest::Verb::kClose) {
@@ -420,7 +424,10 @@ void Node::Impl::follow_up() {
     repairer_.on_doubt_changed();
   }
   if (agreement_.take_progress() && is_member()) proposer_.on_agreement();
-  for (const NodeId member : gossip_.take_changed()) events_.look_at(member);
+  for (const NodeId member : gossip_.take_changed()) {
+    events_.look_at(member);
+    sentinel_.on_members_changed();
+  }
   if (gossip_.take_liveness_changed()) {
     streams_.on_liveness_changed();
     coordinator_.on_liveness_changed();
@@ -435,6 +442,7 @@ void Node::Impl::follow_up() {
   } while (take_own_messages() || runtime_.permits.grant() || coordinator_.serve_requesters() ||
            transactions_.take_over() || waiters_.follow_up() || run_inner_requests());
   broker_.follow_up();
+  sentinel_.follow_up(fitness());
   time_desk_.follow_up();
   const NodeMetrics& counted = runtime_.metrics;
   drain_.advance(runtime_.now.at,
@@ -516,6 +524,7 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
     on_layout_changed(before);
   }
   events_.look();
+  sentinel_.on_members_changed();
 }
 
 void Node::Impl::follow_epoch() {
@@ -609,6 +618,14 @@ Node::Impl::Unready Node::Impl::unready() const {
   if (const std::string_view why = runtime_.conditions.unready(); !why.empty()) return {why};
   if (!clock_ready_ || !is_store_checked_) return loading("the daemon is starting");
   return {};
+}
+
+Sentinel::Fitness Node::Impl::fitness() const {
+  const Unready state = unready();
+  const NodeMetrics& counted = runtime_.metrics;
+  const bool has_majority = 2 * counted.partitions_unavailable < counted.partitions;
+  return {.serves = has_majority && state.why.empty(),
+          .is_in_touch = has_majority && !state.is_loading && cluster_.dismissal == nullptr};
 }
 
 NodeMetrics Node::Impl::metrics() const {

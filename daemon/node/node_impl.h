@@ -60,6 +60,7 @@
 #include "daemon/node/replica/page_server.h"
 #include "daemon/node/replica/replica.h"
 #include "daemon/node/scripts/script_desk.h"
+#include "daemon/node/sentinel/sentinel.h"
 #include "daemon/node/time/clock_alarms.h"
 #include "daemon/node/time/clock_keeper.h"
 #include "daemon/node/time/expiry_clock.h"
@@ -202,6 +203,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   // Passes on what one part has changed and other parts need to know.
   void follow_up();
   void follow_catch_up();
+  Sentinel::Fitness fitness() const;
   void on_state_ready();
   void on_view_changed(const ClusterView* before);
   void on_layout_changed(const ClusterView* before);
@@ -261,6 +263,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   Scanner scanner_{runtime_, cluster_, pages_};
   TransactionQueue transactions_{coordinator_.context()};
   Broker broker_{runtime_, cluster_};
+  Sentinel sentinel_{runtime_, cluster_, broker_};
   Waiters waiters_{runtime_, cluster_, broker_};
   ScriptDesk scripts_{runtime_, cluster_, broker_};
   const Propose propose_ = [this](Proposal proposal) { proposer_.propose(std::move(proposal)); };
