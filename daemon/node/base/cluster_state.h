@@ -29,8 +29,13 @@ class ClusterState {
   std::map<NodeId, Address> last_met{};
   // A newer epoch than that of the view, which no longer names this daemon. Set by Farewell.
   std::shared_ptr<const membership::Topology> dismissal{};
+  // Its tables, if its members answer this daemon while it drains. Set by Farewell.
+  std::shared_ptr<const ClusterView> dismissal_view{};
   // Where its members are, as they have told; these count before gossip. Set by Farewell.
   std::map<NodeId, Address> dismissal_addresses{};
+
+  // By which requests are addressed to owners. REQUIRES: the view is set.
+  const ClusterView& newest_view() const { return dismissal_view ? *dismissal_view : *view; }
 
   // A member's current address, from gossip; last_address_of() when gossip does not know it.
   Address address_of(NodeId id) const;

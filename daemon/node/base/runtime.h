@@ -4,6 +4,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -125,6 +126,12 @@ class Runtime {
   DiskMark disk_mark{};
   // Stops the daemon, because data is lost here that others may have.
   void stop_damaged(const std::string& why);
+  // Set by a part that ends a daemon which may be serving: the Node drains, and then stops so.
+  struct PlannedEnd {
+    ExitCode code;
+    std::string reason;
+  };
+  std::optional<PlannedEnd> planned_end{};
 
   // Submits a storage request. Its completion goes to `part` with `cookie`, which must be below
   // 2^kCookieBits.

@@ -172,7 +172,7 @@ class Attempt {
   Instant moved_at(uint32_t owner) const;
   const HealRequest* heal() const { return commands_.front().as<HealRequest>(); }
   const AskRequest* asked() const { return commands_.front().as<AskRequest>(); }
-  uint64_t last_flush() const { return context_.cluster.view->last_flush_of(key()); }
+  uint64_t last_flush() const { return context_.cluster.newest_view().last_flush_of(key()); }
   Instant now() const { return runtime_.now.at; }
 
   CoordinatorContext& context_;

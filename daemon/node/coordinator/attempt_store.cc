@@ -209,8 +209,8 @@ void Attempt::take_run(Run run) {
 
 void Attempt::store_given() {
   auto& request = std::get<StoreRequest>(commands_.front().request);
-  if (std::max(context_.cluster.view->changed_at(round_.partition()), last_flush()) > request.epoch)
-    return give_back();
+  const uint64_t changed_at = context_.cluster.newest_view().changed_at(round_.partition());
+  if (std::max(changed_at, last_flush()) > request.epoch) return give_back();
   if (!has_enough_owners()) return;
   if (record_.empty()) record_ = std::move(request.record);
   unsent_.assign(1, {PutReply()});

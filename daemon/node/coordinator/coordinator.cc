@@ -196,7 +196,7 @@ void Coordinator::on_deadline(uint64_t /*cookie*/) {
 void Coordinator::on_reply(const pb::Envelope& message) {
   const pb::BatchReply& reply = message.batch_reply();
   const NodeId from{message.from()};
-  if (reply.epoch() > cluster_.view->epoch())
+  if (reply.epoch() > cluster_.newest_view().epoch())
     hooks_.behind(Address::from_bytes(message.sender()), reply.epoch());
   context_.links.on_reply(from, reply);
   for (storage::FixedReader reader(reply.entries()); !reader.rest().empty();) {

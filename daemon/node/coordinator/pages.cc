@@ -32,7 +32,7 @@ void Pages::start(Reading moved, uint32_t partition) {
 void Pages::restart(bool all) {
   std::vector<uint64_t> outdated;
   for (const auto& [operation, reading] : readings_) {
-    if (all || reading.round.is_outdated(cluster_.view->last_flush(reading.query.database)))
+    if (all || reading.round.is_outdated(cluster_.newest_view().last_flush(reading.query.database)))
       outdated.push_back(operation);
   }
   for (const uint64_t operation : outdated) {
@@ -105,7 +105,7 @@ void Pages::on_reply(pb::Envelope& message) {
   Round& round = reading.round;
   const auto owner = round.index_of({message.from()});
   if (!owner || (round.answered >> *owner & 1) != 0) return;
-  if (reply.epoch() > cluster_.view->epoch())
+  if (reply.epoch() > cluster_.newest_view().epoch())
     hooks_.behind(Address::from_bytes(message.sender()), reply.epoch());
   if (reply.status() == pb::BUSY) {
     if (std::exchange(round.later, round.later | 1u << *owner) == 0)

@@ -7,7 +7,7 @@
 namespace torc::node {
 
 void Round::address(uint32_t partition, Rule joint, std::span<const NodeId> left_out) {
-  const ClusterView& view = *cluster_.view;
+  const ClusterView& view = cluster_.newest_view();
   epoch_ = view.epoch();
   partition_ = partition;
   count_ = 0;

@@ -43,7 +43,7 @@ class Round {
   uint32_t partition() const { return partition_; }
   // The owners, or their roles, have changed since; or this flush is later.
   bool is_outdated(uint64_t flush) const {
-    return std::max(cluster_.view->changed_at(partition_), flush) > epoch_;
+    return std::max(cluster_.newest_view().changed_at(partition_), flush) > epoch_;
   }
   Link& link(uint32_t owner) const { return *links_of_[owner]; }
   std::optional<uint32_t> index_of(NodeId member) const;

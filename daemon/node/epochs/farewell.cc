@@ -15,7 +15,15 @@ void Farewell::begin(std::shared_ptr<const membership::Topology> topology) {
   groups_ = {membership::voters(*cluster_.dismissal)};
   // A newcomer may be removed before it has its first view.
   const auto after = ClusterView::build(cluster_.dismissal);
+  cluster_.dismissal_view = nullptr;
   if (cluster_.view != nullptr && after) {
+    // An epoch that removes by force, or replaces an old copy, need not descend from the view.
+    const pb::RemovedMember* const removed = cluster_.dismissal->find_removed(cluster_.self);
+    const ClusterView& view = *cluster_.view;
+    if (removed != nullptr && !removed->by_force() && removed->epoch() > view.epoch() &&
+        !cluster_.dismissal->contradicts(view.epoch(), view.digest())) {
+      cluster_.dismissal_view = *after;
+    }
     for (uint32_t partition = 0; partition < cluster_.view->partitions(); ++partition) {
       if (!contains(cluster_.view->owners(partition), cluster_.self)) continue;
       const auto owners = (*after)->owners(partition);

@@ -61,8 +61,8 @@ class TopologyKeeper final : public Part {
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
   void on_deadline(uint64_t cookie) override;
 
-  // A dismissed daemon has nothing else to do for the others: it stops once enough of them hold the
-  // epoch. To be called until then, after every input.
+  // A dismissed daemon has drained, and has nothing else to do for the others: it stops once enough
+  // of them hold the epoch. To be called until then, after every input.
   void finish();
   bool is_storing() const { return storing_ != nullptr; }
   // Two different records for one epoch were seen lately.

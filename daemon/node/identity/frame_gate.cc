@@ -45,9 +45,29 @@ Judgment FrameGate::judge(pb::Envelope& message) {
     return {};
   }
   if (cluster_.view == nullptr) return {.verdict = Judgment::Verdict::kTake};
-  if (!message.has_join() && cluster_.view->topology().find_removed(from) != nullptr)
-    return answer_as(kRemoved);
-  return judge_process(message);
+  if (message.has_join() || cluster_.view->topology().find_removed(from) == nullptr)
+    return judge_process(message);
+  if (is_request_of_leaver(message)) return {.verdict = judge_disk(message)};
+  return answer_as(kRemoved);
+}
+
+void FrameGate::on_view_changed(const ClusterView& before) {
+  const Instant now = runtime_.now.at;
+  std::erase_if(leavers_, [now](const auto& leaver) { return leaver.second.until <= now; });
+  for (const pb::TopologyMember& member : before.topology().body().members()) {
+    const NodeId id{member.id()};
+    const pb::RemovedMember* const removed = cluster_.view->topology().find_removed(id);
+    if (removed != nullptr && !removed->by_force() && cluster_.is_live(id))
+      leavers_[id] = {cluster_.address_of(id), now + kLeavingMax};
+  }
+}
+
+// It only coordinates, as a member without data does: owners check the epoch of each request.
+bool FrameGate::is_request_of_leaver(const pb::Envelope& message) const {
+  if (!message.has_batch() && !message.has_page()) return false;
+  const auto leaver = leavers_.find({message.from()});
+  return leaver != leavers_.end() && runtime_.now.at < leaver->second.until &&
+         leaver->second.address == Address::from_bytes(message.sender());
 }
 
 // Of two processes under one node id only one is counted. Gossip hears both, to tell them.

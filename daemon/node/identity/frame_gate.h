@@ -1,7 +1,11 @@
 // FrameGate: decides for each message from another daemon whether its sender counts. Only one
 // process counts for a node id, only while it is a member, and its disk only while that is known
-// not to be an old copy. The Node asks it first, and does what it says.
+// not to be an old copy. A member that has just left may still end the commands of its clients. The
+// Node asks it first, and does what it says.
 #pragma once
+
+#include <chrono>
+#include <map>
 
 #include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/runtime.h"
@@ -36,14 +40,25 @@ bool is_in_doubt(const pb::Envelope& message);
 
 class FrameGate {
  public:
+  // For a member to learn that it has left, and to drain (operators/drain.h).
+  static constexpr Duration kLeavingMax = std::chrono::seconds(10);
+
   FrameGate(Runtime& runtime, const ClusterState& cluster, Twin& twin, DiskDoubt& doubt,
             ReturnCheck& returns)
       : runtime_(runtime), cluster_(cluster), twin_(twin), doubt_(doubt), returns_(returns) {}
 
   // Also shows the message to the three parts that it asks. What only they need ends as kDrop.
   Judgment judge(pb::Envelope& message);
+  // REQUIRES: gossip still knows the members of `before`.
+  void on_view_changed(const ClusterView& before);
 
  private:
+  struct Leaver {
+    Address address;
+    Instant until;
+  };
+
+  bool is_request_of_leaver(const pb::Envelope& message) const;
   // REQUIRES: this daemon is a member.
   Judgment judge_process(pb::Envelope& message);
   Judgment::Verdict judge_disk(const pb::Envelope& message);
@@ -53,6 +68,7 @@ class FrameGate {
   Twin& twin_;
   DiskDoubt& doubt_;
   ReturnCheck& returns_;
+  std::map<NodeId, Leaver> leavers_;  // were alive when an epoch removed them
 };
 
 }  // namespace torc::node

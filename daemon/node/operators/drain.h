@@ -1,6 +1,6 @@
-// Drain: the stages of a clean stop, and when each ends. Until the last one the daemon stays a full
-// member: its own commands need the others, and theirs need it if they stop at the same moment. A
-// plain value of a Node.
+// Drain: the stages of every planned end of a daemon, and when each ends. Until the last one the
+// daemon goes on as before: its own commands need the others, and theirs need it if they stop at
+// the same moment. A plain value of a Node.
 #pragma once
 
 #include <chrono>
