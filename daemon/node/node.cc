@@ -316,7 +316,8 @@ bool Node::Impl::refuses(RequestId id, const Request& request) {
                   (config_.repairs.empty() ? "" : ": " + config_.repairs));
   }
   // The members would not answer it.
-  if (cluster_.dismissal != nullptr && !std::holds_alternative<StatusRequest>(request)) {
+  if (cluster_.dismissal != nullptr && (cluster_.dismissal_view == nullptr || is_drained()) &&
+      !std::holds_alternative<StatusRequest>(request)) {
     return refuse("this daemon is no longer a member of its cluster");
   }
   // A cluster of one that has served before goes on, or anybody could stop it.
@@ -443,6 +444,27 @@ void Node::Impl::follow_up() {
                   .lacks_majority = counted.partitions_unavailable > 0});
 }
 
+void Node::Impl::follow_end() {
+  if (!is_draining()) {
+    drain();
+    follow_up();
+  }
+  if (const auto& view = cluster_.dismissal_view;
+      view != nullptr && std::exchange(followed_dismissal_, view->epoch()) != view->epoch()) {
+    coordinator_.on_view_changed();
+    pages_.restart(false);
+    follow_up();
+  }
+  if (cluster_.dismissal != nullptr) proposer_.on_dismissed(*cluster_.dismissal);
+  if (!is_drained()) return;
+  if (const auto& end = runtime_.planned_end) {
+    shutdown();
+    runtime_.env.stop(end->code, end->reason);
+  } else if (repairer_.finish()) {
+    keeper_.finish();
+  }
+}
+
 bool Node::Impl::take_own_messages() {
   if (runtime_.own_messages.empty()) return false;
   for (pb::Envelope& message : std::exchange(runtime_.own_messages, {})) take(message, false, {});
@@ -533,6 +555,7 @@ void Node::Impl::on_layout_changed(const ClusterView* before) {
   replica_.forget_promises();
   if (before != nullptr) {
     // Gossip still knows those that have just gone.
+    gate_.on_view_changed(*before);
     const auto is_live = [this](NodeId member) { return cluster_.is_live(member); };
     for (const std::string& line : member_changes(before->topology(), view.topology(), is_live))
       runtime_.env.log(LogLevel::kInfo, line);
@@ -598,10 +621,10 @@ void Node::Impl::on_time() {
 
 Node::Impl::Unready Node::Impl::unready() const {
   const auto loading = [](std::string_view why) { return Unready{why, true}; };
-  if (drain_.stage() != Drain::Stage::kServing) return {"the daemon is stopping"};
+  if (cluster_.dismissal != nullptr) return {"no longer a member of the cluster"};
+  if (is_draining()) return {"the daemon is stopping"};
   if (!cluster_.self) return loading("the daemon is starting");
   if (!is_member()) return loading("not a member of a cluster yet");
-  if (cluster_.dismissal != nullptr) return {"no longer a member of the cluster"};
   if (disk_doubt_.awaited_source()) return loading("the disk catches up with what it has lost");
   if (disk_.has_lost_writes) return {"the disk has lost writes; torc status tells what follows"};
   if (disk_.is_doubtful)
@@ -677,6 +700,9 @@ void Node::drain(Now now) {
 }
 void Node::on_clients_gone(Now now) {
   impl_->input(now, [&] { impl_->on_clients_gone(); });
+}
+bool Node::is_draining() const {
+  return impl_->is_draining();
 }
 bool Node::is_drained() const {
   return impl_->is_drained();

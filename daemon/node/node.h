@@ -53,7 +53,10 @@ class Node {
   // Begins a clean stop (operators/drain.h). The caller lets its clients begin no more commands,
   // passes on all inputs until is_drained(), and then calls shutdown().
   void drain(Now now);
-  // After drain(): every client has its answers, or has gone.
+  // Also without drain(), when it has left the cluster or gives up its store. The caller treats its
+  // clients alike, but the Node then stops by itself.
+  bool is_draining() const;
+  // While it drains: every client has its answers, or has gone.
   void on_clients_gone(Now now);
   bool is_drained() const;
   // Tells the other members that this daemon leaves; the last input before a clean stop.

@@ -126,6 +126,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
     waiters_.drain();
   }
   void on_clients_gone() { drain_.on_clients_gone(); }
+  bool is_draining() const { return drain_.stage() != Drain::Stage::kServing; }
   bool is_drained() const { return drain_.stage() == Drain::Stage::kDrained; }
   void shutdown() { gossip_.leave(); }
 
@@ -157,10 +158,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   }
   void end_input() {
     follow_up();
-    if (cluster_.dismissal != nullptr) {
-      proposer_.on_dismissed(*cluster_.dismissal);
-      if (repairer_.finish()) keeper_.finish();
-    }
+    if (cluster_.dismissal != nullptr || runtime_.planned_end) follow_end();
     for (const ProposalOutcome& outcome : proposer_.take_outcomes()) changes_.on_outcome(outcome);
   }
 
@@ -201,6 +199,8 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   bool take_own_messages();
   // Passes on what one part has changed and other parts need to know.
   void follow_up();
+  // The daemon has left the cluster, or a part has planned its end.
+  void follow_end();
   void follow_catch_up();
   void on_state_ready();
   void on_view_changed(const ClusterView* before);
@@ -307,6 +307,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   StallWatch stalls_{runtime_, cluster_, health_};
   HotKeys hot_keys_;
   Drain drain_;
+  uint64_t followed_dismissal_ = 0;  // the epoch by which running requests are addressed
 };
 
 }  // namespace torc::node

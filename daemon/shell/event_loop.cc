@@ -21,7 +21,7 @@ namespace {
 constexpr uint64_t kTickMs = 1000;
 // How long a stopping daemon waits until its last messages and answers are sent.
 constexpr uint64_t kSendingMsMax = 500;
-// From SIGTERM until the last client is closed.
+// From the beginning of a drain until the last client is closed.
 constexpr uint64_t kStopMsMax = 5000;
 // The most rounds in which answers lead to new requests that are answered at once, before sockets
 // are served again.
@@ -186,7 +186,7 @@ void EventLoop::stop(node::ExitCode code, std::string_view reason) {
   exit_code_ = code;
   stop_reason_ = reason;
   stopping_since_ms_ = uv_now(&loop_);
-  if (stop_signal_ != nullptr) stay_stopped();
+  if (has_stop_signal_) stay_stopped();
 }
 
 void EventLoop::stay_stopped() {
@@ -257,11 +257,21 @@ bool EventLoop::run_due() {
 void EventLoop::on_signal(int number) {
   ignore_stop_signals();  // a flood of them would keep the loop busy
   stay_stopped();
-  if (!running_ || stop_signal_ != nullptr) return;
-  stop_signal_ = number == SIGTERM ? "SIGTERM" : "SIGINT";
-  clients_until_ms_ = uv_now(&loop_) + kStopMsMax;
-  spdlog::info("{}: takes no more commands, and answers those that have begun", stop_signal_);
+  if (!running_ || std::exchange(has_stop_signal_, true)) return;
+  drain(number == SIGTERM ? "SIGTERM" : "SIGINT");
+  follow_drain();
+}
+
+void EventLoop::drain(const char* reason) {
+  drain_reason_ = reason;
   node_->drain(now());
+}
+
+void EventLoop::follow_drain() {
+  if (!running_ || clients_until_ms_ != 0 || !node_->is_draining()) return;
+  clients_until_ms_ = uv_now(&loop_) + kStopMsMax;
+  spdlog::info("{}: takes no more commands, and answers those that have begun",
+               drain_reason_ != nullptr ? drain_reason_ : "before it stops");
   publish();  // /readyz
   clients_->stop(ClientStop::kFinish);
 }
@@ -276,6 +286,7 @@ void EventLoop::flush() {
   for (int round = 0; round < kAnswerRoundsMax; ++round) {
     const bool has_run = run_due();  // the batches of this turn begin
     const bool has_read = read_cached();
+    follow_drain();  // first, or the commands behind a wait that it has ended would run
     deliver_answers();
     clients_->flush();
     if (answers_.empty() && !has_read && !has_run && node_->next_deadline() > now().at) break;
@@ -288,7 +299,7 @@ void EventLoop::flush() {
     // Before anybody is told: until then a damaged store is deleted as an unfinished copy.
     if (metrics.has_its_data) lost_store_.retire();
   }
-  if (running_ && stop_signal_ != nullptr) stop_when_drained();
+  if (running_ && clients_until_ms_ != 0) stop_when_drained();
   peers_->flush();
   if (!storage_requests_.empty()) storage_->submit(storage_requests_);
 
@@ -365,9 +376,10 @@ void EventLoop::use_cluster_key() {
 
 void EventLoop::stop_when_drained() {
   if (!clients_->has_clients()) node_->on_clients_gone(now());
-  if (!running_ || !node_->is_drained()) return;
+  if (!running_ || drain_reason_ == nullptr || !node_->is_drained()) return;
+  reopens_ = !has_stop_signal_;
   node_->shutdown(now());
-  stop(node::ExitCode::kStopped, stop_signal_);
+  stop(node::ExitCode::kStopped, drain_reason_);
 }
 
 // Whatever has stopped the daemon, its clients hear what is known of their commands.
@@ -409,12 +421,10 @@ void EventLoop::tell_disk_space(MetricsSnapshot& snapshot) {
   const uint64_t free = available - for_tables;
   const bool lacks_inodes = !storage::has_inodes(config_.data_dir, kInodesMin);
   node::DiskSpace space{lacks_inodes || is_read_only ? 0 : free, total, lacks_inodes, is_read_only};
-  if (running_ && snapshot.storage.engine.needs_reopening &&
+  if (running_ && !node_->is_draining() && snapshot.storage.engine.needs_reopening &&
       space.free >= node::DiskSpace::floor_of(space.reserve()) &&
       storage::check_room_to_open(config_.data_dir).ok()) {
-    reopens_ = true;
-    node_->shutdown(now());
-    stop(node::ExitCode::kStopped, "the disk has room again; the store is closed and opened anew");
+    drain("the disk has room again; the store is closed and opened anew");
   }
   space.take_backlog(snapshot.storage.engine.pending_bytes);
   if (running_) node_->on_disk_space(space, now());

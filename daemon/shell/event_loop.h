@@ -123,6 +123,10 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   void stay_stopped();
   void tell_disk_space(MetricsSnapshot& snapshot);
   void use_cluster_key();
+  // Drains the Node, and then stops for this reason.
+  void drain(const char* reason);
+  // Once the Node drains, whoever has made it, clients begin no more commands.
+  void follow_drain();
   void stop_when_drained();
   void end_when_sent();
 
@@ -134,8 +138,9 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   std::mt19937_64 random_;
 
   TurnClock clock_;
-  const char* stop_signal_ = nullptr;  // its name; from then on the Node drains
-  uint64_t clients_until_ms_ = 0;      // after it, so long may they take to read their answers
+  bool has_stop_signal_ = false;
+  const char* drain_reason_ = nullptr;  // null unless this loop has begun the drain
+  uint64_t clients_until_ms_ = 0;       // in a drain, so long may they take to read their answers
   // False once the Node has drained, or has stopped the daemon; it may not be called then.
   bool running_ = true;
   std::optional<uint64_t> stopping_since_ms_;

@@ -202,13 +202,13 @@ void SimNode::input(EventQueue::Action action) {
 
 void SimNode::after_input() {
   if (!node_) return;
-  if (is_draining_ && unanswered_ == 0) node_->on_clients_gone(now());
+  if (!stop_reason_ && node_->is_draining() && unanswered_ == 0) node_->on_clients_gone(now());
   if (data_lost_) {
     end_life(EventKind::kStop, {});
     world_.host.on_data_lost(index_, *stop_reason_);
   } else if (stop_reason_) {
     end_life(EventKind::kStop, *stop_reason_);
-  } else if (node_->is_drained()) {
+  } else if (is_draining_ && node_->is_drained()) {
     stop();
   } else {
     arm_timer();

@@ -97,7 +97,10 @@ class SimNode : public node::Env, public NetworkEndpoint {
   void drain();
   // Grows when it ends, or starts.
   uint64_t life() const { return life_; }
-  bool takes_commands() const { return running() && !is_draining_; }
+  // One that has left and drained, but cannot stop yet, refuses all but questions for its status.
+  bool takes_commands() const {
+    return running() && !is_draining_ && node_->is_draining() == node_->is_drained();
+  }
   // SIGSTOP and SIGCONT.
   void pause();
   void resume();

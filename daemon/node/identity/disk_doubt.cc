@@ -292,6 +292,7 @@ void DiskDoubt::lose(std::string words) {
 }
 
 void DiskDoubt::repair() {
+  if (runtime_.planned_end) return;
   if (disk_.has_lost_writes && cluster_.is_forked && !history_.is_forked()) {
     history_.set_is_forked(true);
     store(kNote);
@@ -345,8 +346,7 @@ void DiskDoubt::repair() {
     lost_ += "; the daemon at " + cluster_.address_of({holder.id()}).to_string() +
              " takes its place. If that one is lost: `torc abort`, and start this one again";
   }
-  cluster_.gossip->leave(runtime_.now.at);
-  runtime_.env.stop(leaves ? ExitCode::kRefused : ExitCode::kDataLost, lost_);
+  runtime_.planned_end = {leaves ? ExitCode::kRefused : ExitCode::kDataLost, lost_};
 }
 
 bool DiskDoubt::answers(NodeId member) const {

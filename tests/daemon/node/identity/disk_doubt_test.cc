@@ -112,13 +112,13 @@ TEST_CASE("disk doubt: a daemon that is behind gives up its disk when all others
     bench.answer(3, 101, false);
   });
   CHECK(bench.context.disk.is_doubtful);
-  CHECK(!bench.env.stopped);
+  CHECK(!bench.context.runtime.planned_end);
   CHECK(bench.context.runtime.conditions.alarms().size() == 1);
 
   bench.answer(3, 101);
   bench.advance(DiskDoubt::kAskLast);
-  REQUIRE(bench.env.stopped);
-  CHECK(bench.env.stopped->first == ExitCode::kDataLost);
+  REQUIRE(bench.context.runtime.planned_end);
+  CHECK(bench.context.runtime.planned_end->code == ExitCode::kDataLost);
 }
 
 TEST_CASE("disk doubt: a store that opened without its end waits for a copy, or an operator") {
@@ -132,7 +132,7 @@ TEST_CASE("disk doubt: a store that opened without its end waits for a copy, or 
     bench.answer(3, 0, false);
   });
   CHECK(bench.context.disk.is_doubtful);
-  CHECK(!bench.env.stopped);
+  CHECK(!bench.context.runtime.planned_end);
   REQUIRE(bench.context.runtime.conditions.alarms().size() == 1);
   CHECK(bench.context.runtime.conditions.alarms().front().contains("was not whole when it opened"));
   CHECK(bench.context.runtime.conditions.alarms().front().find("torc accept-loss") !=
@@ -147,8 +147,8 @@ TEST_CASE("disk doubt: a store that opened without its end waits for a copy, or 
     bench.answer(2, 0);
     bench.answer(3, 0);
     bench.advance(DiskDoubt::kAskLast);
-    REQUIRE(bench.env.stopped);
-    CHECK(bench.env.stopped->first == ExitCode::kDataLost);
+    REQUIRE(bench.context.runtime.planned_end);
+    CHECK(bench.context.runtime.planned_end->code == ExitCode::kDataLost);
   }
 }
 
@@ -172,6 +172,7 @@ TEST_CASE("disk doubt: without self-repair the others hear of damage, and of its
   bench.doubt.on_damage("a table is damaged");
   CHECK(told() == std::vector<uint32_t>{1});
   CHECK_FALSE(bench.env.stopped);
+  CHECK_FALSE(bench.context.runtime.planned_end);
   bench.context.disk.note_read(1, {}, true);
   bench.advance(DiskDoubt::kAskLast);
   CHECK(told().empty());
@@ -308,9 +309,9 @@ TEST_CASE("disk doubt: no store is given up while the others are in a newer epoc
     }
   };
   hear(bench.context.cluster.view->epoch() + 1);
-  CHECK_FALSE(bench.env.stopped);
+  CHECK_FALSE(bench.context.runtime.planned_end);
   hear(bench.context.cluster.view->epoch());
-  CHECK(bench.env.stopped);
+  CHECK(bench.context.runtime.planned_end);
 }
 
 TEST_CASE("disk doubt: a damaged store stays while all sources have given up blocks") {
@@ -347,8 +348,8 @@ TEST_CASE("disk doubt: a damaged store stays if its comparison has shown damage 
     for (int round = 0; round < 3; ++round) hear(true);
     REQUIRE(bench.doubt.take_wants_comparison());
     bench.doubt.on_compared();
-    for (int round = 0; round < 3 && !bench.env.stopped; ++round) hear(stays_sound);
-    CHECK(bool{bench.env.stopped} == stays_sound);
+    for (int round = 0; round < 3 && !bench.context.runtime.planned_end; ++round) hear(stays_sound);
+    CHECK(bool{bench.context.runtime.planned_end} == stays_sound);
   }
 }
 
