@@ -47,6 +47,13 @@ size_t unacknowledged_bytes(uv_tcp_t* tcp) {
   return static_cast<size_t>(bytes);
 }
 
+size_t unread_bytes(uv_tcp_t* tcp) {
+  uv_os_fd_t fd = 0;
+  int bytes = 0;
+  if (uv_fileno(reinterpret_cast<uv_handle_t*>(tcp), &fd) == 0) ioctl(fd, SIOCINQ, &bytes);
+  return static_cast<size_t>(bytes);
+}
+
 bool has_hung_up(uv_tcp_t* tcp) {
   pollfd socket{.fd = -1, .events = POLLRDHUP, .revents = 0};
   uv_fileno(reinterpret_cast<uv_handle_t*>(tcp), &socket.fd);

@@ -23,6 +23,9 @@ void limit_unsent(uv_tcp_t* tcp, unsigned bytes);
 // What the kernel has taken and the other side has not acknowledged; 0 on an error.
 size_t unacknowledged_bytes(uv_tcp_t* tcp);
 
+// What the kernel has received and nobody has read; 0 on an error.
+size_t unread_bytes(uv_tcp_t* tcp);
+
 // Whether the other side has closed or reset the connection, also if bytes wait to be read.
 bool has_hung_up(uv_tcp_t* tcp);
 

@@ -22,11 +22,14 @@ constexpr size_t kReadBytesMax = 64 * 1024;
 constexpr size_t kLateReadBytesMax = 4 * 1024;
 // To send more to a client that has asked for still more takes as long as many commands.
 constexpr size_t kQuickAnswerBytesMax = 16 * 1024;
-// The most bytes kept from a client that does not read its answers yet.
+// The most bytes kept from a client that does not read its answers yet, or whose command blocks.
 constexpr size_t kInputBytesMax = 64 * 1024 * 1024;
-// Until the client has held up an answer for so long, it may be reading it: then only so many.
+// Until it has been so for this long, it may be reading, or its command be served: then only so
+// many.
 constexpr uint64_t kUnreadMs = 200;
 constexpr size_t kInputBytesFirst = 2 * 1024 * 1024;
+// With more unread, the socket may have no room for the end of the connection to arrive.
+constexpr size_t kUnreadBytesMax = 16 * 1024;
 // The most bytes accepted from a client after its connection was closed for writing.
 constexpr size_t kThrownAwayBytesMax = 16 * 1024 * 1024;
 // A client that has sent nothing for so long is not in the middle of a pipeline.
@@ -117,8 +120,9 @@ void ClientConnection::submit(node::RequestId id, node::Request&& request) {
       !std::exchange(has_subscribed_, true))
     allow_stalling(socket_.get());
   if (auto* const blocking = std::get_if<node::BlockingRequest>(&request)) {
-    blocking->is_cancelled = state_ != State::kOpen;
+    blocking->is_cancelled = state_ != State::kOpen || has_hung_up();
     is_blocked_ = !blocking->is_cancelled;
+    blocked_since_ms_ = uv_now(socket_->loop);
     if (blocking->is_cancelled) session_.stop();
   }
   owner_.on_client_command(id, std::move(request));
@@ -231,16 +235,27 @@ void ClientConnection::on_read(ssize_t bytes, const char* data) {
   if (!may_go_on || !reads_while_paused()) stop_reading();
 }
 
-bool ClientConnection::sends_before_it_reads() const {
-  const bool is_unread = uv_now(socket_->loop) - writer_.behind_since_ms() >= kUnreadMs;
-  return writer_.busy() && !is_stranger() && !session_.closing() && !tls_failed_ &&
-         !budget_.is_tight() &&
-         session_.input_bytes() < (is_unread ? kInputBytesMax : kInputBytesFirst);
+bool ClientConnection::may_read_ahead(uint64_t since_ms) const {
+  const bool is_long = uv_now(socket_->loop) - since_ms >= kUnreadMs;
+  return !is_stranger() && !session_.closing() && !tls_failed_ && !budget_.is_tight() &&
+         session_.input_bytes() < (is_long ? kInputBytesMax : kInputBytesFirst);
 }
 
 bool ClientConnection::reads_while_paused() const {
-  return (is_blocked_ && !tls_failed_ && session_.input_bytes() < kLateReadBytesMax) ||
-         sends_before_it_reads();
+  if (writer_.busy() && may_read_ahead(writer_.behind_since_ms())) return true;
+  return is_blocked_ && !tls_failed_ &&
+         (session_.input_bytes() < kLateReadBytesMax || may_read_ahead(blocked_since_ms_));
+}
+
+bool ClientConnection::may_hide_hang_up() {
+  return !reading_ && uv_now(socket_->loop) - blocked_since_ms_ >= kUnreadMs &&
+         !reads_while_paused() && unread_bytes(socket_.get()) > kUnreadBytesMax;
+}
+
+uint64_t ClientConnection::stalled_since_ms() const {
+  if (writer_.busy()) return writer_.behind_since_ms();
+  if (is_blocked_ && session_.input_bytes() > kReadBytesMax) return blocked_since_ms_;
+  return paused_ ? 0 : unfinished_since_ms_;
 }
 
 bool ClientConnection::on_time() {
@@ -252,10 +267,14 @@ bool ClientConnection::on_time() {
     return false;
   }
   if (is_blocked_ && has_hung_up()) cancel_blocked();
+  if (is_blocked_ && may_hide_hang_up()) {
+    owner_.on_client_refused(remote(), "it has sent too much behind a command that blocks");
+    cancel_blocked();
+  }
   if (unanswered_since_ms_ == 0 && session_.is_busy() && has_hung_up())  // it may not be read
     unanswered_since_ms_ = uv_now(socket_->loop);
   // The clients may have more memory by now.
-  if (paused_ && !reading_ && (sends_before_it_reads() || session_.wants_bytes())) mark_dirty();
+  if (paused_ && !reading_ && (reads_while_paused() || session_.wants_bytes())) mark_dirty();
   return true;
 }
 

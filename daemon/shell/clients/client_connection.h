@@ -111,11 +111,9 @@ class ClientConnection : private resp::SessionEnv {
   std::string remote() const { return remote_.to_string(); }
 
   // Since when memory is held because the client does not go on: it takes output, or sends the
-  // rest of a command or transaction, at less than 1 MB/s. 0: it is not.
-  uint64_t stalled_since_ms() const {
-    if (writer_.busy()) return writer_.behind_since_ms();
-    return paused_ ? 0 : unfinished_since_ms_;
-  }
+  // rest of a command or transaction, at less than 1 MB/s; or it has sent much behind a command
+  // that blocks. 0: it is not.
+  uint64_t stalled_since_ms() const;
 
   // It has closed its side, and still has commands or answers here. It may wait for these, or be
   // gone. May cost a system call.
@@ -147,11 +145,14 @@ class ClientConnection : private resp::SessionEnv {
   void on_read(ssize_t bytes, const char* data);
   // What the client said; nothing when the connection has to end.
   std::string_view decrypt(std::string_view bytes);
+  // Whether there is room for more input that cannot run, and has not been able to since then.
+  bool may_read_ahead(uint64_t since_ms) const;
   // Many clients send a whole pipeline before they read the first answer. If nothing was read from
-  // them until they do, both sides would wait for ever.
-  bool sends_before_it_reads() const;
-  // Also while a command blocks, so that the end of the connection shows at once.
+  // them until they do, both sides would wait for ever. And while a command blocks: the end of the
+  // connection arrives only behind all that the client has sent.
   bool reads_while_paused() const;
+  // The command that blocks might pop for a client that has gone, and no more can be read to tell.
+  bool may_hide_hang_up();
   // False: the connection is broken.
   bool write_output();
   bool send(std::string& bytes);
@@ -183,6 +184,7 @@ class ClientConnection : private resp::SessionEnv {
   size_t thrown_away_ = 0;  // bytes, while draining
   uint64_t accepted_ms_ = 0;
   uint64_t last_read_ms_ = 0;
+  uint64_t blocked_since_ms_ = 0;
   uint64_t draining_since_ms_ = 0;
   uint64_t unfinished_since_ms_ = 0;
   uint64_t unanswered_since_ms_ = 0;
