@@ -1,9 +1,11 @@
-"""The cases of blocking_test: blocking.py BASE_PORT CASE [PID]."""
+"""The cases of blocking_test: blocking.py BASE_PORT CASE [ARGUMENT...]."""
 
 import os
 import signal
 import socket
+import ssl
 import statistics
+import subprocess
 import sys
 import threading
 import time
@@ -108,6 +110,74 @@ def closed():
     run(1, "RPUSH kept x")
     time.sleep(1.2)
     expect("nothing has happened for it", [CLIENTS[2].llen("kept"), CLIENTS[2].exists("unwanted")], [1, 0])
+
+
+def closed_behind():
+    """At the first daemon, with TLS if a CA is given. The close arrives only behind all that was sent."""
+    ca = sys.argv[3] if len(sys.argv) > 3 else None
+    client = redis.Redis(port=PORTS[0], host="127.0.0.1", ssl=ca is not None, ssl_ca_certs=ca)
+
+    def waiter_with(pings):
+        waiter = socket.create_connection(("127.0.0.1", PORTS[0]), timeout=20)
+        if ca is not None:
+            waiter = ssl.create_default_context(cafile=ca).wrap_socket(waiter, server_hostname="127.0.0.1")
+        waiter.sendall(b"BRPOP behind 0\r\n")
+        wait_until("it blocks", lambda: client.info("clients")["blocked_clients"] == 1)
+        waiter.sendall(b"PING\r\n" * pings)
+        return waiter
+
+    for pings in (14_000, 200_000, 2_000_000):
+        waiter_with(pings).close()
+        wait_until("it is forgotten", lambda: client.info("clients")["blocked_clients"] == 0)
+        client.lpush("behind", "job")
+        expect(f"the job after {pings} commands", client.rpop("behind"), b"job")
+    with waiter_with(14_000) as waiter, waiter.makefile("rb") as replies:
+        client.lpush("behind", "job")
+        wanted = b"*2\r\n$6\r\nbehind\r\n$3\r\njob\r\n" + b"+PONG\r\n" * 14_000
+        expect("one that stays gets all answers", replies.read(len(wanted)) == wanted, True)
+
+
+def unreadable_behind():
+    """What is behind the pop is more than the daemon keeps, so it could not see a close."""
+    with socket.create_connection(("127.0.0.1", PORTS[0]), timeout=20) as waiter, waiter.makefile("rb") as replies:
+        waiter.sendall(b"BRPOP behind 0\r\n" + b"PING\r\n" * 11_500_000)
+        expect("its wait ends, and nothing else runs", replies.read(), b"*-1\r\n")
+
+
+def leave():
+    """Producers and workers at the daemon of that port, while the command makes it leave."""
+    port, command = int(sys.argv[3]), sys.argv[4:]
+    pushed, popped, errors = [], [], []
+
+    def work(number):
+        with socket.create_connection(("127.0.0.1", port), timeout=60) as client, client.makefile("rb") as replies:
+            queue, is_producer = f"jobs{number % 4}", number < 4
+            try:
+                while True:
+                    client.sendall((f"LPUSH {queue} x\r\n" if is_producer else f"BRPOP {queue} 0\r\n").encode())
+                    line = replies.readline()
+                    if line == b"*2\r\n":
+                        popped.append([replies.readline() for _ in range(4)])
+                    elif line.startswith(b":"):
+                        pushed.append(line)
+                    elif line.startswith(b"-"):
+                        errors.append(line)
+                    elif not line:
+                        return
+            except ConnectionError:
+                return
+            except OSError as error:
+                errors.append(error)
+
+    threads = [threading.Thread(target=work, args=(number,), daemon=True) for number in range(12)]
+    for thread in threads:
+        thread.start()
+    wait_until("jobs are taken", lambda: len(popped) > 20)
+    subprocess.run(command, check=True)
+    for thread in threads:
+        thread.join()
+    expect("errors", errors, [])
+    expect("jobs taken or left", len(popped) + sum(CLIENTS[0].llen(f"jobs{i}") for i in range(4)), len(pushed))
 
 
 def unblock():
