@@ -48,9 +48,11 @@ struct NodeConfig {
   uint32_t weight = 1;      // 0: it joins as a member without data
   std::string rack;
   membership::Tags tags;
-  // The operator has set them. They count only for a newcomer; a member warns if it has others.
+  // The operator has set them. They count only for a newcomer; a member warns if it has another
+  // weight, and for its rack see epochs/rack_check.h.
   bool is_weight_given = false;
   bool is_rack_given = false;
+  std::string former_rack;  // `rack` at the last start of this data directory that was accepted
 
   // An empty data directory needs exactly one of these two; a used one ignores both.
   bool bootstrap = false;
@@ -60,7 +62,7 @@ struct NodeConfig {
   std::vector<std::string> join_names;
   bool joins() const { return !join.empty() || !join_names.empty(); }
   std::vector<Address> left;  // taken out of `join`, since the cluster has moved away from there
-  bool replace = false;       // with join: takes over the name, weight and rack of a dead member
+  bool replace = false;       // with join: takes over the name and weight of a dead member
   // With join: if the seeds know no cluster, so many empty daemons found one (epochs/founder.h).
   uint32_t bootstrap_expect = 0;
   // Like `replace`, but only if a member has its name. Those who start it cannot know that.

@@ -188,7 +188,7 @@ class Application {
     }
     pb::TopologyMember heir = newcomer;
     heir.set_weight(old->weight());
-    heir.set_rack(old->rack());
+    if (heir.rack().empty()) heir.set_rack(old->rack());
     heir.set_role(pb::JOINING);
     heir.clear_has_no_vote();
     heir.clear_out();

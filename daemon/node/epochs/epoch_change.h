@@ -32,8 +32,8 @@ struct MigrationSettings {
 struct EpochChange {
   // These open a transition when they give partitions to other members.
   std::vector<pb::TopologyMember> joins{};
-  // Take over the name, weight and rack of the member of that name, which leaves: the place is the
-  // name's, so the table stays as it is.
+  // Take over the name and weight of the member of that name, which leaves, and its rack unless
+  // they name one. The place is the name's, so in the same rack the table stays as it is.
   std::vector<pb::TopologyMember> replaces{};
   // Where members are now that have moved, since newcomers begin by calling these addresses.
   struct Addresses {

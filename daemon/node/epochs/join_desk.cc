@@ -173,7 +173,9 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
   }
   if (is_waiting(id) || joins_.size() + heirs_.size() == kJoinsMax) return;
   EpochChange trial = change();
-  (replaces ? trial.replaces : trial.joins).push_back(newcomer);
+  pb::TopologyMember& admitted = (replaces ? trial.replaces : trial.joins).emplace_back(newcomer);
+  // A daemon that repairs itself is on the same machine, whose setting may have been overruled.
+  if (replaces && former) admitted.set_rack(topology.find(newcomer.name())->rack());
   // A request that cannot be granted must not spoil the epoch for the others.
   std::string wrong = liveness_objection(cluster_, trial);
   if (!wrong.empty()) return refuse(to, newcomer, wrong, JoinRefused::UNLESS_IT_PASSES);

@@ -55,25 +55,20 @@ void TopologyKeeper::resume(const pb::TopologyRecord& record) {
   publish(*std::move(view));
 }
 
-void TopologyKeeper::warn_of_ignored_settings() const {
+void TopologyKeeper::warn_of_ignored_weight() const {
   const NodeConfig& config = runtime_.config;
   const pb::TopologyMember& self = *cluster_.named_in_topology(cluster_.self);
-  const auto warn = [&](const std::string& setting, const std::string& command,
-                        const std::string& given, const std::string& agreed) {
-    if (given == agreed) return;
-    runtime_.env.log(LogLevel::kWarning, "the setting " + setting + " = " + given +
-                                             " counts only when a daemon joins, and " +
-                                             self.name() + " has " + agreed +
-                                             ". To apply it: torc " + command + " " +
-                                             shell_word(self.name()) + " " + given);
-  };
-  if (config.is_weight_given && membership::is_dataless(self) && config.weight != 0) {
-    runtime_.env.log(LogLevel::kWarning,
-                     "the setting weight counts only when a daemon joins, and " + self.name() +
-                         " has joined without data");
-  } else if (config.is_weight_given)
-    warn("weight", "reweight", std::to_string(config.weight), std::to_string(self.weight()));
-  if (config.is_rack_given) warn("rack", "rack", shell_word(config.rack), shell_word(self.rack()));
+  if (!config.is_weight_given || config.weight == self.weight()) return;
+  if (membership::is_dataless(self)) {
+    return runtime_.env.log(LogLevel::kWarning,
+                            "the setting weight counts only when a daemon joins, and " +
+                                self.name() + " has joined without data");
+  }
+  const std::string given = std::to_string(config.weight);
+  runtime_.env.log(LogLevel::kWarning,
+                   "the setting weight = " + given + " counts only when a daemon joins, and " +
+                       self.name() + " has " + std::to_string(self.weight()) +
+                       ". To apply it: torc reweight " + shell_word(self.name()) + " " + given);
 }
 
 const pb::TopologyMember* TopologyKeeper::heir_in(const Topology& topology) const {
@@ -129,7 +124,7 @@ void TopologyKeeper::dismiss(const Topology& topology) {
 
 void TopologyKeeper::publish(std::shared_ptr<const ClusterView> view) {
   view_change_ = std::exchange(cluster_.view, std::move(view));
-  if (*view_change_ == nullptr) warn_of_ignored_settings();
+  if (*view_change_ == nullptr) warn_of_ignored_weight();
   show_force();
 }
 

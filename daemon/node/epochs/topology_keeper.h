@@ -83,7 +83,7 @@ class TopologyKeeper final : public Part {
   bool has_address_of(const pb::TopologyMember& heir) const;
   bool is_old_copy(const membership::Topology& topology) const;
   void publish(std::shared_ptr<const ClusterView> view);
-  void warn_of_ignored_settings() const;
+  void warn_of_ignored_weight() const;
   // Raises an alarm while the view is an epoch that was forced.
   void show_force();
   // Whether the topology has another history than this daemon; says so if it has.

@@ -108,6 +108,8 @@ class DiskDoubt final : public Part {
   bool take_changed() { return std::exchange(changed_, false); }
   // A full member on a sound disk, and no data moves to it.
   bool has_its_data() const;
+  // Another member has a newer one.
+  bool lacks_epoch() const;
 
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
   void on_deadline(uint64_t cookie) override;
@@ -170,8 +172,6 @@ class DiskDoubt final : public Part {
   bool would_copy_wait() const {
     return disk_.is_disk_low || cluster_.view->topology().body().parameters().migration_paused();
   }
-  // Another member has a newer one.
-  bool lacks_epoch() const;
   bool is_damaged() const { return is_confirmed_ && !lost_.empty() && !disk_.skips_damage; }
   bool has_loss_to_accept() const { return !is_confirmed_ || (is_damaged() && !disk_.is_doubtful); }
   void accept();

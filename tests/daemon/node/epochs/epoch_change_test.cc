@@ -61,6 +61,19 @@ TEST_CASE("epoch change: the name of a removed member is free, its id is not") {
   CHECK(refusal(*after, again).empty());
 }
 
+TEST_CASE("epoch change: an heir that names a rack is in that one, and the table follows") {
+  const auto before =
+      after_all(*joined(*founded(), {2, 3, 4}),
+                steps({.racks = {{"n1", "a"}, {"n2", "b"}, {"n3", "c"}, {"n4", "c"}}}));
+  pb::TopologyMember heir = member(4);
+  heir.set_id(id_of(9).value);
+  heir.set_rack("a");
+  const auto after = after_all(*before, {.replaces = {heir}});
+  CHECK(after->topology().find("n4")->rack() == "a");
+  CHECK(owned(*after, 3) == after->partitions());
+  CHECK(owned(*after, 1) + owned(*after, 9) == after->partitions());
+}
+
 TEST_CASE("epoch change: an heir takes over name, weight and rack, and with them the partitions") {
   auto before = joined(*founded(), {2, 3, 4});
   before = after_all(*before, steps({.weights = {{"n3", 3}}, .racks = {{"n3", "r9"}}}));

@@ -394,13 +394,12 @@ TEST_CASE("topology keeper: a stored record resumes, a damaged one stops the dae
   CHECK(bench.env.stopped->first == ExitCode::kDataLost);
 }
 
-TEST_CASE("topology keeper: a weight or rack in the settings that does not count is warned of") {
-  const auto warnings = [](uint32_t weight, const std::string& rack, bool are_given) {
+TEST_CASE("topology keeper: a weight in the settings that does not count is warned of") {
+  const auto warnings = [](uint32_t weight, bool is_given) {
     KeeperBench bench;
     bench.context.cluster.view = nullptr;
     bench.config.weight = weight;
-    bench.config.rack = rack;
-    bench.config.is_weight_given = bench.config.is_rack_given = are_given;
+    bench.config.is_weight_given = is_given;
     bench.keeper.resume(bench.epoch3->topology().record());
     std::vector<std::string> commands;
     for (const auto& [level, text] : bench.env.logged) {
@@ -408,10 +407,9 @@ TEST_CASE("topology keeper: a weight or rack in the settings that does not count
     }
     return commands;
   };
-  CHECK(warnings(5, "row 7", true) ==
-        std::vector<std::string>{"torc reweight n2 5", "torc rack n2 'row 7'"});
-  CHECK(warnings(1, "", true).empty());
-  CHECK(warnings(5, "row 7", false).empty());
+  CHECK(warnings(5, true) == std::vector<std::string>{"torc reweight n2 5"});
+  CHECK(warnings(1, true).empty());
+  CHECK(warnings(5, false).empty());
 }
 
 }  // namespace
