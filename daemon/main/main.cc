@@ -142,6 +142,8 @@ Ending serve(const Config& config, Secrets& secrets, StartWatch& watch, const St
   settings.node.repairs = past.repairs;
   settings.node.former_cluster = past.place.cluster_id();
   settings.node.former_id = {past.place.node_id()};
+  if (const auto place = lost.place())
+    settings.node.former_rack = place->has_rack() ? place->rack() : config.rack;
   settings.access = secrets.clients;
   settings.crash_at = std::move(crash_at);
   settings.cluster_key = secrets.peers;

@@ -420,6 +420,10 @@ void Node::Impl::follow_up() {
     pages_.restart(true);
     repairer_.on_doubt_changed();
   }
+  if (rack_check_.is_due() && is_member() && !disk_.is_doubtful && !disk_doubt_.lacks_epoch() &&
+      cluster_.told_epoch <= cluster_.view->epoch()) {
+    rack_check_.judge();
+  }
   if (agreement_.take_progress() && is_member()) proposer_.on_agreement();
   for (const NodeId member : gossip_.take_changed()) events_.look_at(member);
   if (gossip_.take_liveness_changed()) {

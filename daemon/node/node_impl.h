@@ -25,6 +25,7 @@
 #include "daemon/node/epochs/founder.h"
 #include "daemon/node/epochs/gossip_link.h"
 #include "daemon/node/epochs/joiner.h"
+#include "daemon/node/epochs/rack_check.h"
 #include "daemon/node/epochs/seed_caller.h"
 #include "daemon/node/epochs/topology_keeper.h"
 #include "daemon/node/health/flap_watch.h"
@@ -143,7 +144,10 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   Unready unready() const;
   uint64_t epoch() const { return runtime_.metrics.epoch; }
   pb::Place place() const {
-    return is_member() ? place_of_self(runtime_, cluster_, cluster_.dismissal.get()) : pb::Place();
+    if (!is_member()) return {};
+    pb::Place place = place_of_self(runtime_, cluster_, cluster_.dismissal.get());
+    place.set_rack(rack_check_.accepted());
+    return place;
   }
 
   template <typename Handle>
@@ -233,6 +237,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   FrameGate gate_{runtime_, cluster_, twin_, disk_doubt_, return_check_};
   DurableState state_{runtime_};
   TopologyKeeper keeper_{runtime_, cluster_};
+  RackCheck rack_check_{runtime_, cluster_};
   AgreementLink agreement_{runtime_, cluster_, disk_, keeper_};
   EpochProposer proposer_{runtime_, cluster_, health_, disk_, keeper_, agreement_};
   Bootstrap bootstrap_{runtime_, cluster_, keeper_};
