@@ -123,12 +123,16 @@ std::string version_text(const Json& status) {
   return "unknown";
 }
 
-// "all available", "12 unavailable, 4096 more need another member"
+// "all available", "12 missing, but each key has enough others", "12 missing, 4096 more need
+// another member"
 std::string copies_text(const Json& status, bool is_moving) {
   const std::string missing = cell(status, "copies_missing");
   const std::string unplaced = cell(status, "shortfall");
-  const std::string text = missing == "0" ? "all available" : missing + " unavailable";
-  if (unplaced == "0") return text;
+  const std::string text = missing == "0" ? "all available" : missing + " missing";
+  if (unplaced == "0") {
+    const bool has_enough = missing != "0" && status.value("serves_all", Json()) == true;
+    return has_enough ? text + ", but each key has enough others" : text;
+  }
   return text + ", " + unplaced +
          (is_moving ? " more have no owner yet" : " more need another member");
 }
