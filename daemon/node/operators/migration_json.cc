@@ -58,15 +58,20 @@ double mean_bytes(const ClusterView& view, const StatusOperation::Replies& repli
   return partitions > 0 ? bytes / partitions : 0;
 }
 
-// The partitions that each member is yet to get, as the tables say: for members that do not answer.
-std::map<NodeId, uint64_t> copies_left(const ClusterView& view) {
-  std::map<NodeId, uint64_t> left;
+// What each member gets and has got, as the tables say: for members that cannot tell.
+std::map<NodeId, Copies> copies_in_tables(const ClusterView& view, double mean) {
+  std::map<NodeId, Copies> copies;
   for (uint32_t partition = 0; partition < view.partitions(); ++partition) {
-    for (const NodeId next : view.next_owners(partition)) {
-      if (view.is_new_owner(partition, next)) ++left[next];
+    const bool is_settled = view.is_settled(partition);
+    for (const NodeId next : is_settled ? view.owners(partition) : view.next_owners(partition)) {
+      if (contains(view.former_owners(partition), next)) continue;
+      ++copies[next].total;
+      copies[next].copied += is_settled ? 1 : 0;
     }
   }
-  return left;
+  for (auto& [member, its] : copies)
+    its.bytes = static_cast<uint64_t>(static_cast<double>(its.copied) * mean);
+  return copies;
 }
 
 std::vector<std::string> owners_of(const placement::RingSnapshot& ring) {
@@ -85,7 +90,7 @@ ordered_json transition_json(const ClusterState& cluster, const StatusOperation:
   if (view.transition_id() == 0) return {};
   const bool is_paused = view.topology().body().parameters().migration_paused();
   const double mean = mean_bytes(view, replies);
-  const auto left = copies_left(view);
+  auto in_tables = copies_in_tables(view, mean);
 
   Copies all;
   ordered_json members = ordered_json::array();
@@ -95,14 +100,15 @@ ordered_json transition_json(const ClusterState& cluster, const StatusOperation:
     const NodeId id{member.id()};
     const auto reply = replies.find(id);
     const bool has_answered = reply != replies.end();
-    const auto unsettled = left.find(id);
-    Copies copies{.total = unsettled != left.end() ? unsettled->second : 0};
+    Copies copies = in_tables[id];
     std::string waits;
     if (has_answered) {
       const pb::StatusReply& said = reply->second;
-      copies.total = std::max<uint64_t>(copies.total, said.copies());
-      copies.copied = std::min<uint64_t>(copies.total, said.copied());
-      copies.bytes = said.copied_bytes();
+      // Right after a restart it does not count the partitions that are settled.
+      const uint64_t counted = std::max<uint64_t>(copies.total - copies.copied, said.copies());
+      copies.total = std::max(copies.total, counted);
+      copies.copied = copies.total - counted + std::min<uint64_t>(counted, said.copied());
+      if (said.copied_bytes() > 0) copies.bytes = said.copied_bytes();
       copies.rate = said.copy_rate();
       waits = said.copy_waits_for();
     }

@@ -66,6 +66,31 @@ TEST_CASE("migration: a member that does not answer is waited for by its name") 
   CHECK(transition["waits_for"][0].get<std::string>().starts_with("n4 ("));
 }
 
+TEST_CASE("migration: what is settled counts while its new owner is down, or has just started") {
+  Moving bench;
+  auto& view = bench.context.cluster.view;
+  const uint32_t moving = view->unsettled_count();
+  EpochChange cutover{.transition = view->transition_id(),
+                      .copied = PartitionSet(view->partitions())};
+  for (uint32_t partition = 0; cutover.copied.size() < 10; ++partition) {
+    if (!view->is_settled(partition)) cutover.copied.insert(partition);
+  }
+  view = view_of(next_epoch(*view, cutover));
+  uint32_t copied = 10;
+  SUBCASE("it does not answer") {}
+  SUBCASE("it has yet to read its progress") {
+    bench.newcomer().set_copies(moving - 10);
+  }
+  SUBCASE("it has copied more") {
+    bench.newcomer().set_copies(moving);
+    bench.newcomer().set_copied(copied = 12);
+  }
+  const json transition = bench.told()["transition"];
+  CHECK(transition["total"] == moving);
+  CHECK(transition["copied"] == copied);
+  CHECK(transition["bytes_done"] > 0);
+}
+
 TEST_CASE("migration: what is copied waits for the voters") {
   Moving bench;
   const uint32_t moving = bench.context.cluster.view->unsettled_count();
