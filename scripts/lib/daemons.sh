@@ -116,16 +116,20 @@ agree() {
 }
 all_alive='([.members[] | select(.liveness == "alive")] | length) == $n'
 
-# wait_settled I...: until these daemons, and no others, are alive and one settled cluster, or one whose data moves.
-# Fails as soon as one of them has stopped.
+# wait_settled I...: until these daemons, and no others, are alive and one settled cluster, or one whose move is paused
+# or outlasts the wait. Fails as soon as one of them has stopped.
 wait_settled() {
-  local i deadline=$((SECONDS + settle_seconds)) moving_until=$((SECONDS + move_seconds))
-  until agree ".settled and $all_alive" "$@"; do
-    if ((SECONDS >= moving_until)) && agree ".transition != null and $all_alive" "$@"; then return; fi
+  local i deadline=$((SECONDS + settle_seconds))
+  until agree "(.settled or .transition.paused) and $all_alive" "$@"; do
     for i in "$@"; do
       pid_of "$i" >/dev/null || { show_log "$i"; say "n$i did not start"; return 1; }
     done
-    ((SECONDS < deadline)) || { show_failure "$1"; say "not settled after $settle_seconds s"; return 1; }
+    if ((SECONDS >= deadline)); then
+      agree ".transition != null and $all_alive" "$@" && return
+      show_failure "$1"
+      say "not settled after $settle_seconds s"
+      return 1
+    fi
     sleep 0.2
   done
 }

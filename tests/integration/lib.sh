@@ -28,13 +28,7 @@ free_base_port() {
 }
 base_port=${TORC_BASE_PORT:-$(free_base_port)}
 
-cluster() {
-  local began=$SECONDS
-  "$root/scripts/cluster" "$1" --dir "$dir" --base-port "$base_port" "${@:2}" || return
-  # After 10 s `up` no longer waits for the first moves, which a busy machine draws out.
-  if [[ $1 == up ]] && ((SECONDS - began >= 10)); then eventually 60 has_no_moves || true; fi
-}
-has_no_moves() { ! cli 1 TORC.STATUS 2>&1 | jq -e '.transition != null' &>/dev/null; }
+cluster() { "$root/scripts/cluster" "$1" --dir "$dir" --base-port "$base_port" "${@:2}"; }
 # cli I ARGUMENTS...: redis-cli at daemon I. Never waits for ever.
 cli() { timeout 30 redis-cli -p "$((base_port + $1 - 1))" "${@:2}"; }
 torc() { "$build_dir/torc" -c "127.0.0.1:$base_port,127.0.0.1:$((base_port + 1)),127.0.0.1:$((base_port + 2))" "$@"; }
