@@ -321,7 +321,8 @@ bool Node::Impl::refuses(RequestId id, const Request& request) {
                   (config_.repairs.empty() ? "" : ": " + config_.repairs));
   }
   // The members would not answer it.
-  if (cluster_.dismissal != nullptr && !std::holds_alternative<StatusRequest>(request)) {
+  if (cluster_.dismissal != nullptr && (cluster_.dismissal_view == nullptr || is_drained()) &&
+      !std::holds_alternative<StatusRequest>(request)) {
     return refuse("this daemon is no longer a member of its cluster");
   }
   // A cluster of one that has served before goes on, or anybody could stop it.
@@ -424,6 +425,10 @@ void Node::Impl::follow_up() {
     pages_.restart(true);
     repairer_.on_doubt_changed();
   }
+  if (rack_check_.is_due() && is_member() && !disk_.is_doubtful && !disk_doubt_.lacks_epoch() &&
+      cluster_.told_epoch <= cluster_.view->epoch()) {
+    rack_check_.judge();
+  }
   if (agreement_.take_progress() && is_member()) proposer_.on_agreement();
   for (const NodeId member : gossip_.take_changed()) {
     events_.look_at(member);
@@ -450,6 +455,27 @@ void Node::Impl::follow_up() {
                  {.replica_requests = counted.replica_merges + counted.replica_reads,
                   .has_commands = coordinator_.running() > 0,
                   .lacks_majority = counted.partitions_unavailable > 0});
+}
+
+void Node::Impl::follow_end() {
+  if (!is_draining()) {
+    drain();
+    follow_up();
+  }
+  if (const auto& view = cluster_.dismissal_view;
+      view != nullptr && std::exchange(followed_dismissal_, view->epoch()) != view->epoch()) {
+    coordinator_.on_view_changed();
+    pages_.restart(false);
+    follow_up();
+  }
+  if (cluster_.dismissal != nullptr) proposer_.on_dismissed(*cluster_.dismissal);
+  if (!is_drained()) return;
+  if (const auto& end = runtime_.planned_end) {
+    shutdown();
+    runtime_.env.stop(end->code, end->reason);
+  } else if (repairer_.finish()) {
+    keeper_.finish();
+  }
 }
 
 bool Node::Impl::take_own_messages() {
@@ -543,6 +569,7 @@ void Node::Impl::on_layout_changed(const ClusterView* before) {
   replica_.forget_promises();
   if (before != nullptr) {
     // Gossip still knows those that have just gone.
+    gate_.on_view_changed(*before);
     const auto is_live = [this](NodeId member) { return cluster_.is_live(member); };
     for (const std::string& line : member_changes(before->topology(), view.topology(), is_live))
       runtime_.env.log(LogLevel::kInfo, line);
@@ -608,10 +635,10 @@ void Node::Impl::on_time() {
 
 Node::Impl::Unready Node::Impl::unready() const {
   const auto loading = [](std::string_view why) { return Unready{why, true}; };
-  if (drain_.stage() != Drain::Stage::kServing) return {"the daemon is stopping"};
+  if (cluster_.dismissal != nullptr) return {"no longer a member of the cluster"};
+  if (is_draining()) return {"the daemon is stopping"};
   if (!cluster_.self) return loading("the daemon is starting");
   if (!is_member()) return loading("not a member of a cluster yet");
-  if (cluster_.dismissal != nullptr) return {"no longer a member of the cluster"};
   if (disk_doubt_.awaited_source()) return loading("the disk catches up with what it has lost");
   if (disk_.has_lost_writes) return {"the disk has lost writes; torc status tells what follows"};
   if (disk_.is_doubtful)
@@ -695,6 +722,9 @@ void Node::drain(Now now) {
 }
 void Node::on_clients_gone(Now now) {
   impl_->input(now, [&] { impl_->on_clients_gone(); });
+}
+bool Node::is_draining() const {
+  return impl_->is_draining();
 }
 bool Node::is_drained() const {
   return impl_->is_drained();

@@ -25,6 +25,7 @@
 #include "daemon/node/epochs/founder.h"
 #include "daemon/node/epochs/gossip_link.h"
 #include "daemon/node/epochs/joiner.h"
+#include "daemon/node/epochs/rack_check.h"
 #include "daemon/node/epochs/seed_caller.h"
 #include "daemon/node/epochs/topology_keeper.h"
 #include "daemon/node/health/flap_watch.h"
@@ -127,6 +128,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
     waiters_.drain();
   }
   void on_clients_gone() { drain_.on_clients_gone(); }
+  bool is_draining() const { return drain_.stage() != Drain::Stage::kServing; }
   bool is_drained() const { return drain_.stage() == Drain::Stage::kDrained; }
   void shutdown() { gossip_.leave(); }
 
@@ -143,7 +145,10 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   Unready unready() const;
   uint64_t epoch() const { return runtime_.metrics.epoch; }
   pb::Place place() const {
-    return is_member() ? place_of_self(runtime_, cluster_, cluster_.dismissal.get()) : pb::Place();
+    if (!is_member()) return {};
+    pb::Place place = place_of_self(runtime_, cluster_, cluster_.dismissal.get());
+    place.set_rack(rack_check_.accepted());
+    return place;
   }
 
   template <typename Handle>
@@ -158,10 +163,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   }
   void end_input() {
     follow_up();
-    if (cluster_.dismissal != nullptr) {
-      proposer_.on_dismissed(*cluster_.dismissal);
-      if (repairer_.finish()) keeper_.finish();
-    }
+    if (cluster_.dismissal != nullptr || runtime_.planned_end) follow_end();
     for (const ProposalOutcome& outcome : proposer_.take_outcomes()) changes_.on_outcome(outcome);
   }
 
@@ -202,6 +204,8 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   bool take_own_messages();
   // Passes on what one part has changed and other parts need to know.
   void follow_up();
+  // The daemon has left the cluster, or a part has planned its end.
+  void follow_end();
   void follow_catch_up();
   Sentinel::Fitness fitness() const;
   void on_state_ready();
@@ -235,6 +239,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   FrameGate gate_{runtime_, cluster_, twin_, disk_doubt_, return_check_};
   DurableState state_{runtime_};
   TopologyKeeper keeper_{runtime_, cluster_};
+  RackCheck rack_check_{runtime_, cluster_};
   AgreementLink agreement_{runtime_, cluster_, disk_, keeper_};
   EpochProposer proposer_{runtime_, cluster_, health_, disk_, keeper_, agreement_};
   Bootstrap bootstrap_{runtime_, cluster_, keeper_};
@@ -310,6 +315,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   StallWatch stalls_{runtime_, cluster_, health_};
   HotKeys hot_keys_;
   Drain drain_;
+  uint64_t followed_dismissal_ = 0;  // the epoch by which running requests are addressed
 };
 
 }  // namespace torc::node
