@@ -650,8 +650,7 @@ Node::Impl::Unready Node::Impl::unready() const {
 
 Sentinel::Fitness Node::Impl::fitness() const {
   const Unready state = unready();
-  const NodeMetrics& counted = runtime_.metrics;
-  const bool has_majority = 2 * counted.partitions_unavailable < counted.partitions;
+  const bool has_majority = !runtime_.metrics.is_cut_off();
   return {.serves = has_majority && state.why.empty(),
           .is_in_touch = has_majority && !state.is_loading && cluster_.dismissal == nullptr};
 }

@@ -47,10 +47,12 @@ bool may_be_in_slow_log(const Action& action, const Connection& connection) {
          !commands()[action.command - 1].needs_no_user();
 }
 
-// Such a client may go on at a lower level, or with other keys.
-bool knows_torc(const Action& action, const Connection& connection) {
-  return connection.has_used_levels || (action.kind == Action::Kind::kRequest &&
-                                        commands()[action.command - 1].name.starts_with("TORC."));
+// Such a client may go on at a lower level, or with other keys; or it listens to the Sentinel.
+bool expects_refusals(const Action& action, const Connection& connection) {
+  if (connection.has_used_levels) return true;
+  return action.kind == Action::Kind::kRequest &&
+         (commands()[action.command - 1].name.starts_with("TORC.") ||
+          node::is_one_of<node::SentinelRequest>(action.request));
 }
 
 // An assignment would leave its strings their memory.
@@ -347,7 +349,7 @@ class Session::Impl {
     interpret(arguments, connection_, action_);
     if (connection_.info.needs_user) choose_limits();  // RESET ends a login
     pipeline_.begin(action_.command, arguments.size() - 1);
-    if (knows_torc(action_, connection_)) pipeline_.keep_client();
+    if (expects_refusals(action_, connection_)) pipeline_.keep_client();
     timer_.on_command(arguments, may_be_in_slow_log(action_, connection_));
     if (action_.is_audited ||
         (action_.kind == Action::Kind::kRequest && is_audited(action_.request)))
