@@ -411,6 +411,13 @@ TEST_CASE("config: a host name that only this machine reaches gets a warning") {
   CHECK(warnings[0].contains("127.0.1.1:7101, which no other machine reaches"));
 }
 
+TEST_CASE("config: --sentinel-name is one word") {
+  CHECK(parse_flags({"--data-dir", "d"})->sentinel_name == "torc");
+  CHECK(parse_flags({"--data-dir", "d", "--sentinel-name", "jobs"})->sentinel_name == "jobs");
+  for (const char* wrong : {"", "a b", "a\n"})
+    CHECK(!parse_flags({"--data-dir", "d", "--sentinel-name", wrong}));
+}
+
 TEST_CASE("config: the node of --redis-cluster is a host for clients, at a port of its own") {
   const auto node_of = [](const char* text) {
     const auto config = parse_flags({"--data-dir", "d", "--redis-cluster", text});

@@ -49,6 +49,37 @@ TEST_CASE("users: before AUTH nothing runs but what is needed for it") {
   CHECK(talk.session.closing());
 }
 
+TEST_CASE("users: any who has logged in may ask the Sentinel and hear it, and none speaks for it") {
+  const auto runs = [](const char* user, std::initializer_list<std::string_view> words) {
+    GuardedTalk talk;
+    talk.log_in(user);
+    talk.session.on_bytes(command(words));
+    return talk.node.running.size() == 1;
+  };
+  CHECK(!runs("unknown", {"SENTINEL", "MASTERS"}));
+  for (const char* user : {"reader", "admin"}) {
+    CHECK(runs(user, {"SENTINEL", "MASTERS"}));
+    CHECK(runs(user, {"SUBSCRIBE", "+switch-master", "+replica-reconf-done"}));
+    CHECK(runs(user, {"PSUBSCRIBE", "switch-master", "[-+]sdown"}));
+    CHECK(!runs(user, {"SUBSCRIBE", "+switch-master", "news"}));
+  }
+  CHECK(!runs("admin", {"PSUBSCRIBE", "news*"}));
+  CHECK(!runs("default", {"PUBLISH", "+switch-master", "torc a 1 b 2"}));
+
+  GuardedTalk talk;
+  talk.log_in("admin");
+  talk.session.on_bytes(command({"PSUBSCRIBE", "*"}));
+  const node::RequestId id = talk.node.running.at(0).id;
+  talk.session.on_reply(id, node::SubscribeReply{"+subscribed\r\n", {.patterns = 1}});
+  talk.take();
+  for (const std::string channel : {"news", "__torc__:members", "+switch-master"}) {
+    auto publication = std::make_shared<pb::Publication>();
+    publication->set_channel(channel);
+    talk.session.on_reply(id, node::MessageReply{std::move(publication), "*"});
+    CHECK(talk.session.has_messages() == (channel == "+switch-master"));
+  }
+}
+
 TEST_CASE("users: AUTH with a password is for the default user, with two words for any") {
   GuardedTalk talk;
   CHECK(talk.say({"AUTH", "wrong"}) == "-WRONGPASS no\r\n");
