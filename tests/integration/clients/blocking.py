@@ -121,7 +121,7 @@ def closed_behind():
         waiter = socket.create_connection(("127.0.0.1", PORTS[0]), timeout=20)
         if ca is not None:
             waiter = ssl.create_default_context(cafile=ca).wrap_socket(waiter, server_hostname="127.0.0.1")
-        waiter.sendall(b"BRPOP behind 0\r\n")
+        waiter.sendall(b"BRPOP orders 0\r\n")
         wait_until("it blocks", lambda: client.info("clients")["blocked_clients"] == 1)
         waiter.sendall(b"PING\r\n" * pings)
         return waiter
@@ -129,18 +129,18 @@ def closed_behind():
     for pings in (14_000, 200_000, 2_000_000):
         waiter_with(pings).close()
         wait_until("it is forgotten", lambda: client.info("clients")["blocked_clients"] == 0)
-        client.lpush("behind", "job")
-        expect(f"the job after {pings} commands", client.rpop("behind"), b"job")
+        client.lpush("orders", "job")
+        expect(f"the job after {pings} commands", client.rpop("orders"), b"job")
     with waiter_with(14_000) as waiter, waiter.makefile("rb") as replies:
-        client.lpush("behind", "job")
-        wanted = b"*2\r\n$6\r\nbehind\r\n$3\r\njob\r\n" + b"+PONG\r\n" * 14_000
+        client.lpush("orders", "job")
+        wanted = b"*2\r\n$6\r\norders\r\n$3\r\njob\r\n" + b"+PONG\r\n" * 14_000
         expect("one that stays gets all answers", replies.read(len(wanted)) == wanted, True)
 
 
 def unreadable_behind():
     """What is behind the pop is more than the daemon keeps, so it could not see a close."""
     with socket.create_connection(("127.0.0.1", PORTS[0]), timeout=20) as waiter, waiter.makefile("rb") as replies:
-        waiter.sendall(b"BRPOP behind 0\r\n" + b"PING\r\n" * 11_500_000)
+        waiter.sendall(b"BRPOP orders 0\r\n" + b"PING\r\n" * 11_500_000)
         expect("its wait ends, and nothing else runs", replies.read(), b"*-1\r\n")
 
 
