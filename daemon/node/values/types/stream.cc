@@ -242,8 +242,12 @@ std::vector<std::pair<std::string_view, uint64_t>> Stream::consumers(std::string
 }
 
 void Stream::touch_consumer(std::string_view group, std::string_view name) {
+  set_consumer(group, name, call_.now_ms());
+}
+
+void Stream::set_consumer(std::string_view group, std::string_view name, uint64_t seen_ms) {
   check_name(name);
-  set(stream_keys::consumers(group).append(name), stream_value(call_.now_ms()));
+  set(stream_keys::consumers(group).append(name), stream_value(seen_ms));
 }
 
 size_t Stream::erase_consumer(std::string_view group, std::string_view name) {

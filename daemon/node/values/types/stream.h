@@ -79,6 +79,7 @@ class Stream : private StoredCollection {
   std::vector<std::pair<std::string_view, uint64_t>> consumers(std::string_view group);
   // Creates it if need be.
   void touch_consumer(std::string_view group, std::string_view name);
+  void set_consumer(std::string_view group, std::string_view name, uint64_t seen_ms);
   // Returns how many entries were pending for it.
   size_t erase_consumer(std::string_view group, std::string_view name);
 

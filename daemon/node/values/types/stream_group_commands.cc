@@ -245,6 +245,10 @@ void xclaim(Call& call) {
   while (end < call.size() && parse_stream_id(call[end])) ++end;
   read_claim_options(call, end, claim, group);
   stream.set_group(call[2], group);
+  // No entry has this id, so a Redis ignores the command. Copies of a stream set with it when a
+  // consumer was last seen, for which Redis has no command.
+  if (end == kFirstId + 1 && call[kFirstId] == "0-0" && stream.has_consumer(call[2], call[3]))
+    stream.set_consumer(call[2], call[3], claim.delivered_ms);
   for (size_t i = kFirstId; i < end && !call.failed(); ++i) claim.take(stream, id_at(call, i));
   claim.show();
   stream.store();
