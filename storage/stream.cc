@@ -24,48 +24,32 @@ std::string with_name(std::string prefix, std::string_view name) {
 }
 
 // False if the element is damaged.
-bool add_stream_commands(const std::string& key, const tree::Entry& element, StreamCommands& out) {
-  using std::to_string;
+bool visit_element(const tree::Entry& element, StreamVisitor& visitor) {
   FixedReader name(element.key);
   FixedReader value(element.value);
-  const auto take_group = [&] {
-    return std::string(name.take(std::byteswap(name.take<uint32_t>())));
-  };
+  const auto take_group = [&] { return name.take(std::byteswap(name.take<uint32_t>())); };
   switch (static_cast<StreamPart>(name.take<char>())) {
     case StreamPart::kEntry: {
-      const std::optional<Elements> words = decode_collection(element.value);
-      if (!words) return false;
-      out.push_back({"XADD", key, stream_keys::id_in(element.key).text()});
-      out.back().insert(out.back().end(), words->begin(), words->end());
+      const std::optional<Elements> fields = decode_collection(element.value);
+      if (!fields) return false;
+      visitor.on_entry(stream_keys::id_in(element.key), *fields);
       break;
     }
-    case StreamPart::kHead: {
-      const auto head = value.take<StreamHead>();
-      if (head.length == 0) out.push_back({"XADD", key, "MAXLEN", "0", "0-1", "x", "y"});
-      out.push_back({"XSETID", key, head.last_id.text(), "ENTRIESADDED",
-                     to_string(head.entries_added), "MAXDELETEDID",
-                     std::min(head.max_deleted_id, head.last_id).text()});
+    case StreamPart::kHead:
+      visitor.on_head(value.take<StreamHead>());
       break;
-    }
-    case StreamPart::kGroup: {
-      const auto group = value.take<StreamGroup>();
-      out.push_back({"XGROUP", "CREATE", key, std::string(name.rest()), group.last_id.text(),
-                     "ENTRIESREAD", to_string(group.entries_read)});
+    case StreamPart::kGroup:
+      visitor.on_group(name.rest(), value.take<StreamGroup>());
       break;
-    }
     case StreamPart::kConsumer: {
-      const std::string group = take_group();
-      out.push_back({"XGROUP", "CREATECONSUMER", key, group, std::string(name.rest())});
+      const std::string_view group = take_group();
+      visitor.on_consumer(group, name.rest(), value.take<uint64_t>());
       break;
     }
-    case StreamPart::kPending: {
-      const PendingEntry pending = PendingEntry::of(element.value);
-      out.push_back({"XCLAIM", key, take_group(), std::string(pending.consumer), "0",
-                     stream_keys::id_in(element.key).text(), "TIME",
-                     to_string(pending.delivered_ms), "RETRYCOUNT", to_string(pending.deliveries),
-                     "FORCE", "JUSTID"});
+    case StreamPart::kPending:
+      visitor.on_pending(take_group(), stream_keys::id_in(element.key),
+                         PendingEntry::of(element.value));
       break;
-    }
     case StreamPart::kOwned:
       break;
     default:
@@ -145,17 +129,20 @@ std::string behind(std::string prefix) {
 }  // namespace stream_keys
 
 Status walk_stream(std::string_view key, std::string_view root, PageSource& pages,
-                   const std::function<Status(StreamCommands commands)>& take) {
-  const std::string name(key);
+                   StreamVisitor& visitor) {
   if (!is_root(root)) return {StatusCode::kCorruption, tree::kDamagedWords};
-  return tree::walk(key, root, pages, false, [&](std::span<const tree::Entry> elements) -> Status {
-    StreamCommands commands;
-    for (const tree::Entry& element : elements) {
-      if (!add_stream_commands(name, element, commands))
-        return {StatusCode::kCorruption, tree::kDamagedWords};
-    }
-    return commands.empty() ? Status() : take(std::move(commands));
-  });
+  const std::string groups = stream_keys::groups();
+  const auto walk_half = [&](bool of_groups) {
+    return tree::walk(key, root, pages, false, [&](std::span<const tree::Entry> batch) -> Status {
+      for (const tree::Entry& element : batch) {
+        if ((element.key >= groups) == of_groups && !visit_element(element, visitor))
+          return {StatusCode::kCorruption, tree::kDamagedWords};
+      }
+      return visitor.end_batch();
+    });
+  };
+  const Status walked = walk_half(true);
+  return walked.ok() ? walk_half(false) : walked;
 }
 
 }  // namespace torc::storage

@@ -11,7 +11,6 @@
 
 #include <compare>
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -87,11 +86,22 @@ std::string behind(std::string prefix);
 
 }  // namespace stream_keys
 
-// Hands out the Redis commands that make the stream anew where `key` is absent, some at a time and
-// otherwise as tree::walk(). Consumers count as seen then, and XCLAIM drops pending entries that
-// the stream no longer has.
-using StreamCommands = std::vector<std::vector<std::string>>;
+// The views last until the end of their batch.
+class StreamVisitor {
+ public:
+  virtual ~StreamVisitor() = default;
+
+  virtual void on_group(std::string_view name, const StreamGroup& group) = 0;
+  virtual void on_consumer(std::string_view group, std::string_view name, uint64_t seen_ms) = 0;
+  virtual void on_pending(std::string_view group, StreamId id, const PendingEntry& pending) = 0;
+  virtual void on_entry(StreamId id, const std::vector<std::string_view>& fields) = 0;
+  virtual void on_head(const StreamHead& head) = 0;
+  // As `take` of tree::walk().
+  virtual Status end_batch() = 0;
+};
+
+// Visits all of a stream, in the order of the visitor's methods.
 Status walk_stream(std::string_view key, std::string_view root, PageSource& pages,
-                   const std::function<Status(StreamCommands commands)>& take);
+                   StreamVisitor& visitor);
 
 }  // namespace torc::storage

@@ -20,16 +20,14 @@ struct Exported {
   DumpWriter dump{};
   size_t keys = 0;
   size_t scripts = 0;
-  size_t flawed = 0;  // keys of which the dump lacks all or a part
+  size_t flawed = 0;  // keys that the dump lacks
   bool has_unreadable_keys = false;
 
   Outcome add(const KeyPiece& piece) {
     dump.add(piece);
     if (piece.is_last && !piece.is_abandoned) ++(piece.type == "script" ? scripts : keys);
-    if (!piece.flaw.empty() || !piece.lack.empty()) {
-      const std::string why =
-          piece.flaw.empty() ? " lacks " + piece.lack : " is not exported: " + piece.flaw;
-      print(key_text(piece.key, piece.database) + why + "\n", stderr);
+    if (!piece.flaw.empty()) {
+      print(key_text(piece.key, piece.database) + " is not exported: " + piece.flaw + "\n", stderr);
       ++flawed;
       has_unreadable_keys |= is_unreadable(piece.flaw);
     }
@@ -52,8 +50,8 @@ Outcome report_omissions(const Keyspace& keyspace, const Exported& done) {
   print(lead_warning(omitted.lead_ms, "correct them, and export again"), stderr);
   std::string words = keyspace.gaps_text();
   if (done.flawed > 0) {
-    words += std::string(words.empty() ? "" : "; ") + "it lacks all or a part of " +
-             counted(done.flawed, "key") + ", named above";
+    words += std::string(words.empty() ? "" : "; ") + "it lacks " + counted(done.flawed, "key") +
+             ", named above";
   }
   if (words.empty()) return {};
   if (done.has_unreadable_keys || omitted.unreadable_partitions > 0) {

@@ -92,6 +92,10 @@ class Restorer {
       ++unmatched_;
       return {};
     }
+    if (is_staging_key(key.key)) {
+      refused_.emplace(key.stored_key(), kIsStagingKey);
+      return {};
+    }
     auto values = values_of(key);
     if (!values) return add_large(key);
     for (const std::string& value : *values) bytes_ += value.size();

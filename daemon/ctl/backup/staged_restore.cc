@@ -24,7 +24,7 @@ class Stager {
       : client_(client),
         key_(key),
         overwrites_(overwrites),
-        staging_key_(std::string(key.key) + std::string(kStagingSuffix)) {}
+        staging_key_(staging_key_of(key.key)) {}
 
   Ended run(const std::function<Outcome()>& remove_causal) {
     if (const auto cleared = send({WordViews{"DEL", staging_key_}}); !cleared)

@@ -1,14 +1,48 @@
 #include "daemon/ctl/backup/stored_pieces.h"
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
 
 #include "daemon/ctl/backup/stored_pages.h"
+#include "daemon/ctl/transfer/stream_builder.h"
 
 #include "storage/stream.h"
 
 namespace torc::ctl {
+namespace {
+
+class StoredStream final : public storage::StreamVisitor {
+ public:
+  StoredStream(std::string_view key, PieceCutter& cutter, std::function<Status(Outcome)> end_batch)
+      : builder_(std::string(key), cutter), end_batch_(std::move(end_batch)) {}
+
+  void on_group(std::string_view name, const storage::StreamGroup& group) override {
+    builder_.add_group(std::string(name), {group.last_id.text(), group.entries_read});
+  }
+  void on_consumer(std::string_view group, std::string_view name, uint64_t seen_ms) override {
+    builder_.add_consumer(std::string(group), std::string(name), seen_ms);
+  }
+  void on_pending(std::string_view group, storage::StreamId id,
+                  const storage::PendingEntry& pending) override {
+    builder_.add_delivery(std::string(group), {id.text(), std::string(pending.consumer),
+                                               pending.delivered_ms, pending.deliveries});
+  }
+  void on_entry(storage::StreamId id, const WordViews& fields) override {
+    builder_.add_entry(id.text(), Words(fields.begin(), fields.end()));
+  }
+  void on_head(const storage::StreamHead& head) override {
+    builder_.finish({head.last_id.text(), head.entries_added, head.max_deleted_id.text()});
+  }
+  Status end_batch() override { return end_batch_(builder_.outcome()); }
+
+ private:
+  StreamBuilder builder_;
+  const std::function<Status(Outcome)> end_batch_;
+};
+
+}  // namespace
 
 Outcome give_stored(const BackupKey& key, const KeySink& sink) {
   if (key.is_script) return sink(script_piece(key.values.front()));
@@ -16,30 +50,25 @@ Outcome give_stored(const BackupKey& key, const KeySink& sink) {
   if (key.expires_at_ms != 0) at_ms = static_cast<long long>(key.expires_at_ms);
   KeyPiece head{.key = std::string(key.key), .type = std::string(key.type_name())};
   head.database = key.database;
+  if (is_staging_key(head.key)) return PieceCutter(std::move(head), sink).abandon(kIsStagingKey);
   if (!head.is_compound()) return give_key(std::move(head), key.values, at_ms, sink);
 
   PieceCutter cutter(std::move(head), sink);
   StoredPages pages(key.stores, key.partition);
   Outcome given;
-  const auto status = [&] {
+  const auto end_batch = [&](Outcome outcome) {
+    given = std::move(outcome);
     pages.forget();
     return given ? Status() : Status(StatusCode::kIoError, given.error());
   };
   const auto give_elements = [&](Words elements) {
-    given = cutter.add_elements(elements);
-    return status();
+    return end_batch(cutter.add_elements(elements));
   };
-  const auto give_commands = [&](storage::StreamCommands commands) {
-    for (Words& command : commands) {
-      command[key_position(command)] = key.key;
-      if (given) given = cutter.add_command(std::move(command));
-    }
-    return status();
-  };
+  StoredStream stream(key.key, cutter, end_batch);
   const std::string stored = key.stored_key();
   const Status walked =
       key.type == storage::ValueType::kStream
-          ? storage::walk_stream(stored, key.values.front(), pages, give_commands)
+          ? storage::walk_stream(stored, key.values.front(), pages, stream)
           : storage::walk_collection(key.type, stored, key.values.front(), pages, give_elements);
   if (!given) return given;
   return walked.ok() ? cutter.finish(at_ms) : cutter.abandon(walked.message());

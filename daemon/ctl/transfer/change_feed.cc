@@ -1,9 +1,6 @@
 #include "daemon/ctl/transfer/change_feed.h"
 
-#include <array>
 #include <utility>
-
-#include "daemon/ctl/top_text.h"
 
 namespace torc::ctl {
 namespace {
@@ -13,18 +10,12 @@ constexpr std::chrono::milliseconds kPongWaitMax(15'000);
 constexpr int kMessagesPerPollMax = 100'000;
 constexpr size_t kChangesBytesMax = size_t{1} << 30;
 constexpr size_t kChangeOverheadBytes = 96;
-// RESETSTAT is among them since it hides the calls of the others.
-constexpr std::array kGroupCommands = {"xreadgroup",
-                                       "xack",
-                                       "xclaim",
-                                       "xautoclaim",
-                                       "xsetid",
-                                       "xgroup|create",
-                                       "xgroup|setid",
-                                       "xgroup|destroy",
-                                       "xgroup|createconsumer",
-                                       "xgroup|delconsumer",
-                                       "config|resetstat"};
+
+std::expected<CommandCalls, std::string> count_calls(Client& server) {
+  const auto info = only(ask_with_retries(server, {WordViews{"INFO", "commandstats"}}));
+  if (!info) return std::unexpected(info.error());
+  return read_command_calls(text_of(**info));
+}
 
 }  // namespace
 
@@ -38,22 +29,29 @@ std::expected<ChangeFeed, std::string> ChangeFeed::open(Client& server) {
         {"CLIENT", "TRACKING", "ON", "REDIRECT", std::to_string((*reply)->integer), "BCAST"});
   if (reply) reply = listener->run({"SUBSCRIBE", "__redis__:invalidate"});
   if (!reply)
-    return std::unexpected("--follow needs CLIENT TRACKING and SUBSCRIBE: " + reply.error());
-  ChangeFeed feed(server, *std::move(listener));
-  const auto calls = feed.count_untracked();
-  if (!calls) return std::unexpected(calls.error());
-  feed.calls_ = *calls;
-  return feed;
+    return std::unexpected("--follow needs CLIENT TRACKING (since Redis 6) and SUBSCRIBE: " +
+                           reply.error());
+  const auto listed = only(ask_with_retries(server, {WordViews{"COMMAND"}}));
+  if (!listed) return std::unexpected("--follow needs COMMAND: " + listed.error());
+  auto calls = count_calls(server);
+  if (!calls || calls->empty())
+    return std::unexpected("--follow needs INFO commandstats: " + calls.error_or("it is empty"));
+  return ChangeFeed(server, *std::move(listener), RedisCommands(**listed), *std::move(calls));
 }
 
-std::expected<ChangeFeed::UntrackedCalls, std::string> ChangeFeed::count_untracked() {
-  const auto info = only(ask_with_retries(*server_, {WordViews{"INFO", "commandstats"}}));
-  if (!info) return std::unexpected(info.error());
-  UntrackedCalls calls;
-  calls.swaps = info_field(text_of(**info), "cmdstat_swapdb");
-  for (const char* const command : kGroupCommands)
-    calls.groups.append(info_field(text_of(**info), std::string("cmdstat_") + command)) += '\n';
-  return calls;
+void ChangeFeed::note_calls(CommandCalls calls) {
+  using enum RedisCommands::Untracked;
+  for (const auto& [name, before] : calls_) {
+    if (calls[name] < before) loss_ = "the statistics of the source were reset";
+  }
+  for (const auto& [name, count] : calls) {
+    if (count == calls_[name]) continue;
+    const RedisCommands::Untracked untracked = commands_.untracked_by(name);
+    if (untracked == kDatabases) loss_ = "databases of the source were swapped";
+    if (untracked == kUnknown) unknown_commands_.insert(name);
+    may_change_groups_ |= untracked != kNothing;
+  }
+  calls_ = std::move(calls);
 }
 
 std::expected<bool, std::string> ChangeFeed::receive(std::chrono::milliseconds wait) {
@@ -89,10 +87,9 @@ Outcome ChangeFeed::poll() {
 }
 
 Outcome ChangeFeed::catch_up() {
-  const auto calls = count_untracked();
+  auto calls = count_calls(*server_);
   if (!calls) return std::unexpected(calls.error());
-  if (calls->swaps != calls_.swaps) loss_ = "databases of the source were swapped";
-  calls_ = *calls;
+  note_calls(*std::move(calls));
   listener_.send({"PING"});
   for (awaits_pong_ = true; awaits_pong_;) {
     const auto has_come = receive(kPongWaitMax);

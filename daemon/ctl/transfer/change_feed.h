@@ -1,19 +1,23 @@
 // ChangeFeed: the names of the keys that were written at one Redis, by CLIENT TRACKING BCAST. It
 // names each key that has changed or expired since it was opened, but not the database, or else
 // says that any key may have. Of consumer groups and the last ids of streams it only knows that
-// some may have changed. One thread.
+// some may have changed, and of other changes only the command: it counts the calls of all
+// commands. One thread.
 #pragma once
 
 #include <chrono>
 #include <cstddef>
 #include <deque>
 #include <expected>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_set>
+#include <utility>
 
 #include "daemon/ctl/client.h"
 #include "daemon/ctl/transfer/key_piece.h"
+#include "daemon/ctl/transfer/redis_commands.h"
 
 namespace torc::ctl {
 
@@ -38,8 +42,10 @@ class ChangeFeed {
   Clock::duration age() const;
   // Why any key may have changed; empty if it knows which.
   const std::string& loss() const { return loss_; }
-  // As of catch_up(). It differs from an earlier one if groups or last ids may have changed since.
-  const std::string& group_calls() const { return calls_.groups; }
+  // Whether groups or last ids may have changed between the last call and the last catch_up().
+  bool take_group_changes() { return std::exchange(may_change_groups_, false); }
+  // Those that were called until the last catch_up(), and may have changed any key.
+  const std::set<std::string>& unknown_commands() const { return unknown_commands_; }
   Client& server() const { return *server_; }
 
  private:
@@ -48,16 +54,14 @@ class ChangeFeed {
     Clock::time_point seen_at;
   };
 
-  // Lines of INFO commandstats, for the commands that tracking does not tell of.
-  struct UntrackedCalls {
-    std::string swaps;
-    std::string groups;
-  };
-
-  ChangeFeed(Client& server, Client listener) : server_(&server), listener_(std::move(listener)) {}
+  ChangeFeed(Client& server, Client listener, RedisCommands commands, CommandCalls calls)
+      : server_(&server),
+        listener_(std::move(listener)),
+        commands_(std::move(commands)),
+        calls_(std::move(calls)) {}
   // False if no message has come within `wait`.
   std::expected<bool, std::string> receive(std::chrono::milliseconds wait);
-  std::expected<UntrackedCalls, std::string> count_untracked();
+  void note_calls(CommandCalls calls);
 
   Client* server_;
   Client listener_;
@@ -65,7 +69,10 @@ class ChangeFeed {
   std::unordered_set<std::string> keys_;
   std::deque<Change> order_;
   size_t bytes_ = 0;  // of both
-  UntrackedCalls calls_;
+  RedisCommands commands_;
+  CommandCalls calls_;
+  bool may_change_groups_ = false;
+  std::set<std::string> unknown_commands_;
   std::string loss_;
 };
 

@@ -8,11 +8,10 @@
 
 #include "daemon/ctl/counted.h"
 #include "daemon/ctl/transfer/progress.h"
+#include "daemon/ctl/transfer/stream_builder.h"
 
 namespace torc::ctl {
 namespace {
-
-constexpr size_t kClaimTimePosition = 7;
 
 struct KeyDigest {
   std::string type = "none";
@@ -69,7 +68,7 @@ Outcome read_digests(Keyspace& keyspace, Client& client, const WordViews& keys,
 
 // Empty if they are equal.
 std::string difference_of(const KeyDigest& source, const KeyDigest& target) {
-  if (!source.flaw.empty()) return "cannot be read at the source: " + source.flaw;
+  if (!source.flaw.empty()) return "cannot be copied from the source: " + source.flaw;
   if (!target.flaw.empty()) return "cannot be read at the target: " + target.flaw;
   if (source.type != target.type) {
     return target.type == "none" ? "is missing"

@@ -1,7 +1,7 @@
 // Compares the keys of two servers for `torc import --verify`, by digests of their pieces, and so
 // in little memory. It ignores what servers may differ in: the order of fields and members, the
-// spelling of scores, when pending entries were delivered, and the count that a HyperLogLog has
-// cached. It writes nothing.
+// spelling of scores, the idle times of pending entries and consumers, and the count that a
+// HyperLogLog has cached. It writes nothing.
 #pragma once
 
 #include "daemon/ctl/transfer/keyspace.h"

@@ -63,8 +63,12 @@ Outcome check_for_follow(Keyspace& source, Keyspace& target, bool deletes) {
 
 Outcome copy_or_follow(Client& client, const CopyOptions& options) {
   ImportTally tally(options.is_dry_run ? "cannot take" : options.skips_refused ? "skipped" : "");
+  using enum KeyWriter::Mode;
+  const bool mirrors = options.follows && options.skips_refused;
   KeyWriter writer(client, tally.report(),
-                   options.is_dry_run ? KeyWriter::Mode::kDryRun : KeyWriter::Mode::kWrite);
+                   options.is_dry_run ? kDryRun
+                   : mirrors          ? kMirror
+                                      : kWrite);
   Outcome done = with_keyspaces(client, options, [&](Keyspace& source, Keyspace& target) {
     return options.follows ? check_for_follow(source, target, options.deletes)
                            : copy_once(source, writer, options);
@@ -78,8 +82,7 @@ Outcome copy_or_follow(Client& client, const CopyOptions& options) {
   if (tally.skipped() == 0) return done;
   if (!options.is_dry_run) print_notice("skipped " + counted(tally.skipped(), "key"));
   if (!done || !options.is_dry_run) return done;
-  return std::unexpected("the target cannot take all or a part of " +
-                         counted(tally.skipped(), "key"));
+  return std::unexpected("the target cannot take " + counted(tally.skipped(), "key"));
 }
 
 }  // namespace

@@ -25,7 +25,8 @@ std::string_view type_added_by(const InputCommand* command) {
     return {};
   }
   const std::string name = input::lower_case(command->words.front());
-  if (name == "xadd" || name == "xsetid" || name == "xgroup" || name == "xclaim") return "stream";
+  if (name == "xadd" || name == "xtrim" || name == "xsetid" || name == "xgroup" || name == "xclaim")
+    return "stream";
   for (const CollectionType& type : kCollectionTypes) {
     if (name == input::lower_case(type.add_command)) return type.name;
   }
@@ -138,8 +139,9 @@ class DumpReader {
   Outcome read_compound(uint64_t line, bool replaces) {
     const std::string name = peek()->words[key_position(peek()->words)];
     const std::string_view type = type_added_by(peek());
-    const bool is_staged = replaces && name.ends_with(kStagingSuffix);
-    const std::string key = name.substr(0, name.size() - (is_staged ? kStagingSuffix.size() : 0));
+    const std::string_view suffix = is_staging_key(name) ? kStagingSuffix : kFormerStagingSuffix;
+    const bool is_staged = replaces && name.ends_with(suffix);
+    std::string key = name.substr(0, name.size() - (is_staged ? suffix.size() : 0));
     PieceCutter cutter({.database = database_,
                         .key = key,
                         .type = std::string(type),
@@ -155,6 +157,7 @@ class DumpReader {
       return cutter.abandon();
     }
     if (is_staged && !take_rename(name, key) && flaw.empty()) flaw = "the dump lacks its end";
+    cutter.complete_name(key);
     std::optional<long long> expires_at_ms;
     if (is_on_key(peek(), "pexpireat", key)) {
       const auto at_ms = time_of_pexpireat(take());
@@ -178,10 +181,14 @@ class DumpReader {
     return cutter.add_elements(std::span(command.words).subspan(2));
   }
 
-  bool take_rename(std::string_view from, std::string_view to) {
+  // `key` may be only the beginning of the name, and becomes all of it.
+  bool take_rename(std::string_view from, std::string& key) {
     if (!is_on_key(peek(), "rename", from)) return false;
-    const InputCommand command = take();
-    return command.words.size() == 3 && command.words[2] == to;
+    InputCommand command = take();
+    if (command.words.size() != 3 || staging_key_of(command.words[2]) != staging_key_of(key))
+      return false;
+    key = std::move(command.words[2]);
+    return true;
   }
 
   // REQUIRES: peek() has returned a command.

@@ -17,11 +17,13 @@ void DumpWriter::add(const KeyPiece& piece) {
       print(format_command({"PEXPIREAT", piece.key, std::to_string(*piece.expires_at_ms)}));
     return;
   }
-  const std::string name = piece.is_first && piece.is_last ? piece.key : piece.staging_key();
+  const bool is_staged =
+      !piece.is_first || !piece.is_last || piece.key.ends_with(kFormerStagingSuffix);
+  const std::string name = is_staged ? piece.staging_key() : piece.key;
   if (piece.is_first || piece.is_abandoned) print(format_command({"DEL", name}));
   for (const WordViews& command : piece.commands_on(name)) print(format_command(command));
   if (!piece.is_last || piece.is_abandoned) return;
-  if (!piece.is_first) print(format_command({"RENAME", name, piece.key}));
+  if (is_staged) print(format_command({"RENAME", name, piece.key}));
   if (piece.expires_at_ms) {
     print(format_command({"PEXPIREAT", piece.key, std::to_string(*piece.expires_at_ms)}));
   }

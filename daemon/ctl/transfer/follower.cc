@@ -79,7 +79,6 @@ class Follower {
   struct Master {
     ChangeFeed feed;
     GroupCopier groups;
-    std::string group_calls;  // of the feed, before the last look at the streams
   };
 
   // Over one set of connections. Succeeds when it is done, or when all keys are to be copied again.
@@ -117,8 +116,7 @@ class Follower {
     for (Client* const client : source.clients()) {
       auto feed = ChangeFeed::open(*client);
       if (!feed) return std::unexpected(feed.error());
-      std::string calls = feed->group_calls();
-      masters_.push_back({*std::move(feed), GroupCopier(*client, target_), std::move(calls)});
+      masters_.push_back({*std::move(feed), GroupCopier(*client, target_)});
     }
     if (Outcome refreshed = source.refresh(); !refreshed) return refreshed;
     run_ids_ = source.run_ids();
@@ -165,6 +163,11 @@ class Follower {
         print_notice(master.feed.loss() + "; copying all keys again");
         return {};
       }
+      const std::string unknown = note_unknown_commands();
+      if (is_last_round && !unknown.empty() && !std::exchange(has_copied_for_unknown_, true)) {
+        print_notice("the source has run " + unknown + "; copying all keys again");
+        return {};
+      }
       // After the changes are known, since one of them may have begun a database.
       if (Outcome refreshed = source.refresh(); !refreshed) return refreshed;
       // Before the keys, since it may add to them.
@@ -176,23 +179,42 @@ class Follower {
       for (Master& master : masters_) {
         if (Outcome copied = copy_known(source, master); !copied) return copied;
       }
-      if (is_last_round) {
-        is_done_ = true;
-        if (!has_unsettled_key_) return {};
-        return fatal(
-            std::unexpected(std::string("a large key was still being written") + kStartAgain));
-      }
+      if (is_last_round) return fatal(conclude(source, unknown));
       has_unsettled_key_ = false;
       is_stopping_ = signals.comes_within(is_idle ? kIdleWait : std::chrono::milliseconds());
     }
+  }
+
+  Outcome conclude(Keyspace& source, const std::string& unknown_command) {
+    is_done_ = true;
+    if (has_unsettled_key_)
+      return std::unexpected(std::string("a large key was still being written") + kStartAgain);
+    if (unknown_command.empty()) return {};
+    print_notice("the source still runs " + unknown_command + "; comparing all keys");
+    auto target = Keyspace::open(target_, options_.credentials.database);
+    const Outcome equal = target ? compare_keys(source, *target) : std::unexpected(target.error());
+    return equal ? equal : std::unexpected(equal.error() + kStartAgain);
+  }
+
+  // Returns one that was called since all keys were last copied; empty if there is none.
+  std::string note_unknown_commands() {
+    std::string any;
+    for (const Master& master : masters_) {
+      for (const std::string& name : master.feed.unknown_commands()) {
+        any = name;
+        if (is_stopping_ || !announced_.insert(name).second) continue;
+        print_notice("the source may not report what " + name +
+                     " changes, so all keys will be copied again after Ctrl-C");
+      }
+    }
+    return any;
   }
 
   Outcome copy_groups() {
     const Clock::time_point began = Clock::now();
     changed_streams_ = 0;
     for (Master& master : masters_) {
-      const std::string& calls = master.feed.group_calls();
-      if (std::exchange(master.group_calls, calls) == calls) continue;
+      if (!master.feed.take_group_changes()) continue;
       for (const GroupCopier::Batch& batch : master.groups.batches()) {
         const auto copied = master.groups.copy(batch);
         if (!copied) return std::unexpected(copied.error());
@@ -292,7 +314,9 @@ class Follower {
   size_t changed_streams_ = 0;     // by the last look
   Clock::duration streams_age_{};  // the longest that their changes can have waited
   uint64_t copied_ = 0;
-  int failures_ = 0;  // since all keys were last copied
+  int failures_ = 0;                 // since all keys were last copied
+  std::set<std::string> announced_;  // unknown commands
+  bool has_copied_for_unknown_ = false;
   bool has_unsettled_key_ = false;
   bool is_stopping_ = false;
   bool is_done_ = false;

@@ -1,6 +1,7 @@
 // Keeps a target equal to a Redis, for `torc import --follow`. It listens for changes before it
 // copies all keys, and then copies each key again that has changed. Where it may have missed a
-// change, it copies all keys again, and deletes those that the source lacks.
+// change, it copies all keys again, and deletes those that the source lacks. After a command that
+// it does not know, it does so once, at the end, and compares if that has run meanwhile.
 #pragma once
 
 #include "daemon/ctl/client.h"

@@ -5,7 +5,6 @@
 #include <span>
 #include <utility>
 
-#include "daemon/ctl/transfer/stream_reader.h"
 #include "daemon/ctl/transfer/stream_state.h"
 
 namespace torc::ctl {
@@ -61,17 +60,28 @@ GroupCopier::Result write_states(Client& target, uint32_t database, const Words&
   const auto found = read_stream_states(target, keys);
   if (!found) return {.failed = keys};
   std::map<std::string, std::vector<Words>> changes;
-  Words unread;
+  Words changed;
+  std::vector<const StreamState*> aims;  // of these
+  Words failed;
   for (size_t i = 0; i < keys.size(); ++i) {
     const StreamState& there = (*found)[i];
-    if (there.error.empty()) {
-      std::vector<Words> commands = commands_between(keys[i], there, wanted[i]);
-      if (!commands.empty()) changes[keys[i]] = std::move(commands);
-    } else if (!says_no_stream(there.error)) {
-      unread.push_back(keys[i]);
+    if (!there.error.empty()) {
+      if (!says_no_stream(there.error)) failed.push_back(keys[i]);
+      continue;
     }
+    std::vector<Words> commands = commands_between(keys[i], there, wanted[i]);
+    if (commands.empty()) continue;
+    changes[keys[i]] = std::move(commands);
+    changed.push_back(keys[i]);
+    aims.push_back(&wanted[i]);
   }
-  return {changes.size(), joined(run_by_key(target, changes), unread)};
+  failed.append_range(run_by_key(target, changes));
+  // A command can succeed and do something else, as XCLAIM does for a deleted message.
+  const auto written = read_stream_states(target, changed);
+  for (size_t i = 0; i < changed.size(); ++i) {
+    if (!written || !(*written)[i].is_equal_but_for_times(*aims[i])) failed.push_back(changed[i]);
+  }
+  return {changed.size(), std::move(failed)};
 }
 
 }  // namespace
@@ -117,7 +127,7 @@ std::expected<GroupCopier::Result, std::string> GroupCopier::copy(const Batch& b
     wanted.push_back(std::move(state));
   }
   Result result = keys.empty() ? Result() : write_states(*target_, batch.database, keys, wanted);
-  result.failed = joined(std::move(result.failed), unread);
+  result.failed.append_range(unread);
   return result;
 }
 

@@ -1,6 +1,7 @@
 // GroupCopier: keeps the consumer groups and last ids of the streams of one Redis equal at a
-// target, since tracking does not tell of their changes. It writes only what differs, and never
-// reads the messages; the pending entries of a batch of streams are in memory together. One thread.
+// target, since tracking does not tell of their changes. It writes only what differs, checks the
+// result, and never reads the messages; the pending entries of a batch of streams are in memory
+// together. One thread.
 #pragma once
 
 #include <cstddef>

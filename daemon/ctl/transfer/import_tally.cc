@@ -6,15 +6,6 @@
 namespace torc::ctl {
 namespace {
 
-// Whether the error is about this command, and not about the state of the cluster.
-bool is_refusal(std::string_view error) {
-  const std::string_view code = error.substr(0, error.find(' '));
-  return code == "TOOBIG" || code == "WRONGTYPE" || code == "NOPERM" || code == "NOGROUP" ||
-         code == "BUSYGROUP" ||
-         error.starts_with("EXECABORT Transaction discarded:") ||  // beyond a limit of a daemon
-         (code == "ERR" && !error.starts_with("ERR storage failed"));
-}
-
 // `line 7, key "k"`
 std::string place_of(const KeyPiece& piece) {
   std::string what = piece.type == "script" ? "a script" : key_text(piece.key, piece.database);
@@ -27,9 +18,9 @@ std::string place_of(const KeyPiece& piece) {
 
 Outcome ImportTally::count(const KeyPiece& last, const std::string& error) {
   if (error.empty() && last.type != "none") ++(last.type == "script" ? scripts_ : keys_);
-  if (error.empty() && last.lack.empty()) return {};
-  const std::string words = place_of(last) + ": " + (error.empty() ? last.lack : error);
-  if (!error.empty() && error != last.flaw && !is_refusal(error)) {
+  if (error.empty()) return {};
+  const std::string words = place_of(last) + ": " + error;
+  if (!is_refusal(last, error)) {
     return std::unexpected(words + "; the import can be started again");
   }
   if (skip_label_.empty())

@@ -26,6 +26,10 @@ size_t bytes_of_words(std::span<const std::string> words) {
 
 }  // namespace
 
+std::string staging_key_of(std::string_view key) {
+  return std::string(key.substr(0, kStagingStemBytesMax)).append(kStagingSuffix);
+}
+
 int seconds_to_rename(size_t staged_bytes) {
   constexpr size_t kBytesPerSecondMin = 256 << 10;
   return Client::kAnswerTimeoutS + static_cast<int>(staged_bytes / kBytesPerSecondMin);
@@ -85,9 +89,8 @@ Outcome PieceCutter::make_room(size_t bytes) {
   return sink_(std::move(full));
 }
 
-Outcome PieceCutter::finish(std::optional<long long> expires_at_ms, std::string lack) {
+Outcome PieceCutter::finish(std::optional<long long> expires_at_ms) {
   piece_.expires_at_ms = expires_at_ms;
-  piece_.lack = std::move(lack);
   return sink_(std::move(piece_));
 }
 
@@ -103,10 +106,9 @@ Outcome give_key(KeyPiece head, Words elements, std::optional<long long> expires
                  const KeySink& sink) {
   assert(!elements.empty());
   if (head.is_compound()) {
-    std::string lack = std::exchange(head.lack, {});
     PieceCutter cutter(std::move(head), sink);
     if (Outcome added = cutter.add_elements(elements); !added) return added;
-    return cutter.finish(expires_at_ms, std::move(lack));
+    return cutter.finish(expires_at_ms);
   }
   Words& command =
       head.commands.emplace_back(Words{head.type == "causal" ? "TORC.SETV" : "SET", head.key});

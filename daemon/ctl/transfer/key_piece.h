@@ -24,9 +24,21 @@ using WordViews = std::vector<std::string_view>;
 constexpr size_t kPieceBytesMax = 1 << 20;
 // Of small keys. Each batch costs a daemon two rounds and a sync, however few keys it has.
 constexpr size_t kKeysWrittenAtOnce = 4096;
-// A key of several pieces is built under its name with this suffix, and renamed when it is whole.
-constexpr std::string_view kStagingSuffix = ".torc-partial";
-// How long to wait for that. A daemon copies the pages, and itself gives up when they stand still.
+// A key of several pieces is built under its staging key, and renamed when it is whole. That is its
+// name, cut to leave room, and a suffix that no program uses by chance.
+constexpr std::string_view kStagingSuffix = ".torc-partial-8c1f5e7a";
+constexpr size_t kStagingStemBytesMax = (64 << 10) - kStagingSuffix.size();
+// In the dumps of earlier releases.
+constexpr std::string_view kFormerStagingSuffix = ".torc-partial";
+std::string staging_key_of(std::string_view key);
+inline bool is_staging_key(std::string_view key) {
+  return key.ends_with(kStagingSuffix);
+}
+// The flaw of such a key, which the copy of another one might overwrite.
+constexpr const char* kIsStagingKey =
+    "its name is reserved for what an import or a restore has not finished";
+// How long to wait for a rename. A daemon copies the pages, and itself gives up when they stand
+// still.
 int seconds_to_rename(size_t staged_bytes);
 
 struct CollectionType {
@@ -56,12 +68,11 @@ struct KeyPiece {
   std::optional<long long> expires_at_ms{};  // a SET has its own PXAT instead
   bool is_abandoned = false;                 // the earlier pieces do not count
   std::string flaw{};                        // why the key cannot be copied; it is abandoned, too
-  std::string lack{};                        // what the copy of the key is without
 
   // A collection or a stream, which takes several commands.
   bool is_compound() const { return type == "stream" || collection_type_named(type) != nullptr; }
   size_t bytes() const;
-  std::string staging_key() const { return key + std::string(kStagingSuffix); }
+  std::string staging_key() const { return staging_key_of(key); }
   // The commands, with `name` in the place of the key. REQUIRES: is_compound().
   std::vector<WordViews> commands_on(std::string_view name) const;
 };
@@ -80,7 +91,9 @@ class PieceCutter {
   // Of a stream.
   Outcome add_command(Words command);
 
-  Outcome finish(std::optional<long long> expires_at_ms, std::string lack = {});
+  // For a key of which only the stem of its staging key was known so far.
+  void complete_name(std::string key) { piece_.key = std::move(key); }
+  Outcome finish(std::optional<long long> expires_at_ms);
   Outcome abandon(std::string flaw = {});
 
  private:

@@ -1,9 +1,12 @@
 #include "daemon/ctl/transfer/key_reader.h"
 
 #include <algorithm>
+#include <array>
+#include <deque>
+#include <format>
 #include <utility>
 
-#include "daemon/ctl/counted.h"
+#include "daemon/ctl/command_reader.h"
 #include "daemon/ctl/transfer/page_size.h"
 
 namespace torc::ctl {
@@ -21,9 +24,15 @@ constexpr const char* kNotUnderstood = "an answer is not understood";
 
 using KeyState = KeyContent::State;
 
-bool is_unknown_command(const Reply& reply) {
-  return reply->type == REDIS_REPLY_ERROR && text_of(*reply).starts_with("ERR unknown command");
-}
+// How a Redis tells when the elements of a type expire: hashes since 7.4, sets since 8.12.
+struct ElementExpiry {
+  std::string_view type;
+  std::string_view command;
+  std::string_view keyword;
+  std::string_view noun;
+};
+constexpr std::array<ElementExpiry, 2> kElementExpiries = {
+    {{"hash", "HPEXPIRETIME", "FIELDS", "field"}, {"set", "SPEXPIRETIME", "MEMBERS", "member"}}};
 
 template <typename Predicate>
 std::vector<KeyContent*> keys_where(std::span<KeyContent> contents, Predicate holds) {
@@ -98,11 +107,18 @@ void take_type(const redisReply& reply, bool strings_only, KeyContent& content) 
   }
 }
 
-std::string lack_of(const KeyContent& content) {
-  if (!content.flaw.empty()) return "any lifetimes of its fields: " + content.flaw;
-  if (content.expiring_fields == 0) return {};
-  return "the lifetime of " + counted(content.expiring_fields, "field") +
-         ", which torc cannot store";
+// An element that is gone since it was read may have had a lifetime, and must not be copied. A key
+// that was read as of one moment is read again for that.
+void drop_vanished(std::span<redisReply* const> times, KeyContent& content) {
+  const size_t step = content.elements.size() / times.size();
+  const auto is_gone = [](const redisReply* time) { return time->integer == kNoKey; };
+  if (std::ranges::none_of(times, is_gone)) return;
+  Words kept;
+  for (size_t i = 0; i < content.elements.size(); ++i) {
+    if (!is_gone(times[i / step])) kept.push_back(std::move(content.elements[i]));
+  }
+  content.elements = std::move(kept);
+  content.state = KeyState::kPaged;
 }
 
 // `at` is a cursor, or the index in a list.
@@ -167,10 +183,8 @@ Outcome KeyReader::read_group(std::span<KeyContent> contents, const KeySink& sin
     if (!done) return done;
   }
   for (KeyContent* const open : keys_where(contents, is_open)) fail_key(*open, kKeepsChanging);
-  const auto is_hash = [](const KeyContent& one) {
-    return one.state == KeyState::kFound && one.type == "hash";
-  };
-  if (Outcome found = find_field_lifetimes(keys_where(contents, is_hash)); !found) return found;
+  const auto is_found = [](const KeyContent& one) { return one.state == KeyState::kFound; };
+  if (Outcome checked = check_elements(keys_where(contents, is_found)); !checked) return checked;
   size_t largest = 0;
   for (const KeyContent& content : contents) {
     size_t bytes = content.state == KeyState::kPaged ? kAssumedKeyBytes : 0;
@@ -197,6 +211,8 @@ std::expected<std::optional<long long>, std::string> KeyReader::expiry_of(long l
 }
 
 Outcome KeyReader::give(KeyContent& content, const KeySink& sink) {
+  const bool is_there = content.state == KeyState::kFound || content.state == KeyState::kPaged;
+  if (is_there && is_staging_key(content.key)) fail_key(content, kIsStagingKey);
   if (content.state == KeyState::kPaged) {
     if (Outcome given = give_paged(content, sink); !given || content.state == KeyState::kPaged)
       return given;
@@ -209,7 +225,6 @@ Outcome KeyReader::give(KeyContent& content, const KeySink& sink) {
   if (content.state == KeyState::kFound) {
     const auto at_ms = expiry_of(content.expires_at_ms);
     if (!at_ms) return std::unexpected(at_ms.error());
-    head.lack = lack_of(content);
     return give_key(std::move(head), std::move(content.elements), *at_ms, sink);
   }
   head.is_abandoned = content.state == KeyState::kFailed;
@@ -222,15 +237,14 @@ Outcome KeyReader::give_paged(KeyContent& content, const KeySink& sink) {
   const std::string key(content.key);
   for (int tries = 0; tries < kPagedReadsMax; ++tries) {
     PieceCutter cutter(head_of(content), sink);
-    content.expiring_fields = 0;
-    const auto end = content.type == "stream" ? read_stream(client_, key, cutter)
+    const auto end = content.type == "stream" ? read_stream(dialect_, key, cutter)
                      : content.type == "list" ? read_list(content, cutter)
                                               : read_pages(content, cutter);
     if (!end) return std::unexpected(end.error());
     if (end->error.empty() && !end->has_changed && end->expires_at_ms != kNoKey) {
       const auto at_ms = expiry_of(end->expires_at_ms);
       if (!at_ms) return std::unexpected(at_ms.error());
-      return cutter.finish(*at_ms, lack_of(content));
+      return cutter.finish(*at_ms);
     }
     if (Outcome abandoned = cutter.abandon(); !abandoned) return abandoned;
     if (!end->error.empty()) {
@@ -270,8 +284,8 @@ std::expected<PagesEnd, std::string> KeyReader::read_pages(KeyContent& content,
   bool is_empty = true;
   for (std::string at = "0";;) {
     const Words command = command_for_page(content, at, size.count());
-    const auto replies = ask_with_retries(client_, {WordViews(command.begin(), command.end()),
-                                                    WordViews{"PEXPIRETIME", content.key}});
+    const auto replies = dialect_.ask(
+        {WordViews(command.begin(), command.end()), WordViews{"PEXPIRETIME", content.key}});
     if (!replies) return std::unexpected(replies.error());
     const redisReply& page = *replies->front();
     if (size.shrinks_for(page)) continue;
@@ -280,9 +294,9 @@ std::expected<PagesEnd, std::string> KeyReader::read_pages(KeyContent& content,
     }
     at = take_page(page, at, size.count(), content);
     if (at.empty()) return PagesEnd{.error = kNotUnderstood};
+    Outcome done = check_elements({&content});
+    if (content.state == KeyState::kFailed) return PagesEnd{.error = content.flaw};
     is_empty = is_empty && content.elements.empty();
-    const bool has_fields = content.type == "hash" && !content.elements.empty();
-    Outcome done = has_fields ? find_field_lifetimes({&content}) : Outcome();
     if (done) done = cutter.add_elements(content.elements);
     if (!done) return std::unexpected(done.error());
     if (at == "0")
@@ -315,12 +329,8 @@ Outcome KeyReader::read_contents(const std::vector<KeyContent*>& keys) {
     for (auto& command : commands_for(*content)) commands.push_back(std::move(command));
     starts.push_back(commands.size());
   }
-  const auto replies = ask_with_retries(client_, commands);
+  const auto replies = dialect_.ask(commands);
   if (!replies) return std::unexpected(replies.error());
-  if (is_unknown_command(replies->front())) {
-    return std::unexpected(std::string(text_of(*replies->front())) +
-                           " (an export needs Redis 7 or later)");
-  }
   for (size_t i = 0; i < keys.size(); ++i) {
     take(std::span(*replies).subspan(starts[i], starts[i + 1] - starts[i]), *keys[i]);
   }
@@ -360,28 +370,46 @@ void KeyReader::take(std::span<const Reply> replies, KeyContent& content) const 
   }
 }
 
-Outcome KeyReader::find_field_lifetimes(const std::vector<KeyContent*>& hashes) {
-  if (!may_expire_fields_) return {};
-  std::vector<std::string> counts(hashes.size());
+Outcome KeyReader::check_elements(const std::vector<KeyContent*>& keys) {
+  constexpr size_t kFirstName = 4;
+  if (server_ != Server::kRedis) return {};
+  std::vector<std::pair<KeyContent*, const ElementExpiry*>> asked;
+  std::deque<std::string> counts;
   Commands commands;
-  for (size_t i = 0; i < hashes.size(); ++i) {
-    const std::vector<std::string>& elements = hashes[i]->elements;
-    counts[i] = std::to_string(elements.size() / 2);
-    commands.push_back({"HPEXPIRETIME", hashes[i]->key, "FIELDS", counts[i]});
-    for (size_t at = 0; at < elements.size(); at += 2) commands.back().emplace_back(elements[at]);
+  for (KeyContent* const content : keys) {
+    const auto* const how =
+        std::ranges::find(kElementExpiries, content->type, &ElementExpiry::type);
+    const Words& elements = content->elements;
+    if (how == kElementExpiries.end() || dialect_.lacks(how->command) || elements.empty()) continue;
+    const size_t step = collection_type_named(how->type)->words_per_entry;
+    asked.emplace_back(content, how);
+    commands.push_back({how->command, content->key, how->keyword,
+                        counts.emplace_back(std::to_string(elements.size() / step))});
+    for (size_t at = 0; at < elements.size(); at += step)
+      commands.back().emplace_back(elements[at]);
   }
-  const auto replies = ask_with_retries(client_, commands);
+  const auto replies = dialect_.ask(commands);
   if (!replies) return std::unexpected(replies.error());
-  for (size_t i = 0; i < hashes.size(); ++i) {
+  for (size_t i = 0; i < asked.size(); ++i) {
+    const auto [content, how] = asked[i];
     const redisReply& reply = *(*replies)[i];
-    const auto expiring = static_cast<uint64_t>(std::ranges::count_if(
-        parts_of(reply), [](const redisReply* time) { return time->integer >= 0; }));
-    if (is_unknown_command((*replies)[i])) {
-      may_expire_fields_ = false;
-    } else if (reply.type == REDIS_REPLY_ERROR) {
-      hashes[i]->flaw = text_of(reply);
+    if (dialect_.lacks(how->command)) continue;
+    const auto times = parts_of(reply);
+    const auto expiring =
+        std::ranges::find_if(times, [](const redisReply* time) { return time->integer >= 0; });
+    if (text_of(reply).starts_with("WRONGTYPE")) {
+      fail_key(*content, kKeepsChanging);
+    } else if (reply.type == REDIS_REPLY_ERROR || kFirstName + times.size() != commands[i].size()) {
+      fail_key(*content, std::format("the lifetimes of its {}s are unknown: {}", how->noun,
+                                     reply.len > 0 ? text_of(reply) : kNotUnderstood));
+    } else if (expiring != times.end()) {
+      const std::string_view name =
+          commands[i][kFirstName + static_cast<size_t>(expiring - times.begin())];
+      fail_key(*content, std::format("torc cannot store the lifetime of its {} {}", how->noun,
+                                     quoted_word(name)));
+    } else {
+      drop_vanished(times, *content);
     }
-    hashes[i]->expiring_fields += expiring;
   }
   return {};
 }

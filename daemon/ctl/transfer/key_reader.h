@@ -13,6 +13,7 @@
 
 #include "daemon/ctl/client.h"
 #include "daemon/ctl/cluster_status.h"
+#include "daemon/ctl/transfer/dialect.h"
 #include "daemon/ctl/transfer/key_piece.h"
 #include "daemon/ctl/transfer/stream_reader.h"
 
@@ -39,14 +40,17 @@ struct KeyContent {
   size_t bytes = 0;              // an estimate; 0: unknown
   Words elements{};              // as for give_key()
   long long expires_at_ms = -1;  // as PEXPIRETIME answers; negative: never
-  std::string flaw{};            // why it has failed, or why the lifetimes of fields are unknown
-  uint64_t expiring_fields = 0;
+  std::string flaw{};            // why it has failed
 };
 
 class KeyReader {
  public:
-  KeyReader(Client& client, Server server, bool strings_only = false)
-      : client_(client), server_(server), strings_only_(strings_only), lead_(client) {}
+  KeyReader(Dialect& dialect, Server server, bool strings_only = false)
+      : dialect_(dialect),
+        client_(dialect.client()),
+        server_(server),
+        strings_only_(strings_only),
+        lead_(client_) {}
 
   // Gives these keys of the client's database to the sink, in their order; one that is gone has the
   // type "none". An error is about the server or the sink, not about a key.
@@ -61,7 +65,8 @@ class KeyReader {
   Outcome read_group(std::span<KeyContent> contents, const KeySink& sink);
   Outcome read_types(const std::vector<KeyContent*>& keys);
   Outcome read_contents(const std::vector<KeyContent*>& keys);
-  Outcome find_field_lifetimes(const std::vector<KeyContent*>& hashes);
+  // Fails those of which an element has a lifetime of its own.
+  Outcome check_elements(const std::vector<KeyContent*>& keys);
   Commands commands_for(const KeyContent& content) const;
   // `replies` are those to commands_for().
   void take(std::span<const Reply> replies, KeyContent& content) const;
@@ -73,10 +78,10 @@ class KeyReader {
   KeyPiece head_of(const KeyContent& content) const;
   std::expected<std::optional<long long>, std::string> expiry_of(long long at_ms);
 
+  Dialect& dialect_;
   Client& client_;
   const Server server_;
   const bool strings_only_;
-  bool may_expire_fields_ = server_ == Server::kRedis;  // until it says that it cannot
   ExpiryLead lead_;
   size_t left_out_ = 0;
   std::optional<size_t> assumed_bytes_;  // of a key whose size is unknown, by the last group

@@ -50,6 +50,14 @@ Outcome add_lead_to_set(Words& words, ExpiryLead& lead) {
 
 }  // namespace
 
+bool is_refusal(const KeyPiece& last, std::string_view error) {
+  const std::string_view code = error.substr(0, error.find(' '));
+  return error == last.flaw || code == "TOOBIG" || code == "WRONGTYPE" || code == "NOPERM" ||
+         code == "NOGROUP" || code == "BUSYGROUP" ||
+         error.starts_with("EXECABORT Transaction discarded:") ||  // beyond a limit of a daemon
+         (code == "ERR" && !error.starts_with("ERR storage failed"));
+}
+
 Outcome KeyWriter::add(KeyPiece piece) {
   // A staged key ends after its group, and questions are asked before theirs.
   const auto same = waiting_keys_.find(piece.key);
@@ -67,9 +75,12 @@ Outcome KeyWriter::add(KeyPiece piece) {
   std::string error = piece.is_first ? "" : earlier_error_;
   if (error.empty()) error = piece.flaw;
   if (error.empty() && bytes > kDaemonValueBytesMax) error = beyond_limits(piece);
-  // The next piece depends on the outcome of this one, and a flaw may end the import.
-  const bool is_urgent = !piece.is_last || !error.empty();
-  waiting_keys_[piece.key] = is_staged;
+  // The next piece depends on the outcome of this one, and a flaw may end the import. Very long
+  // keys can share their staging key.
+  const bool is_urgent =
+      !piece.is_last || !error.empty() || piece.key.size() >= kStagingStemBytesMax;
+  // A mirror's DEL comes after the group, too.
+  waiting_keys_[piece.key] = is_staged || mode_ == Mode::kMirror;
   waiting_.push_back({std::move(piece), is_staged, std::move(error)});
   bytes_ += bytes;
   if (is_staged) staged_bytes_ += bytes;
@@ -131,7 +142,7 @@ Outcome KeyWriter::store(std::vector<Write>& group) {
     concluded = run(group, &KeyWriter::rename_again);
   client_.wait_up_to(Client::kAnswerTimeoutS);
   if (group.back().piece.is_last) staged_bytes_ = 0;
-  return concluded ? run(group, &KeyWriter::remove_staged) : concluded;
+  return concluded ? run(group, &KeyWriter::remove_failed) : concluded;
 }
 
 Outcome KeyWriter::ask_first(std::vector<Write>& group) {
@@ -190,7 +201,11 @@ Outcome KeyWriter::run(std::vector<Write>& group, Step step) {
     std::string error =
         first_error(std::span(*replies).subspan(starts[i], starts[i + 1] - starts[i]));
     const bool is_replaceable = mode_ == Mode::kDryRun && error.starts_with("WRONGTYPE");
-    if (group[i].error.empty() && !is_replaceable) group[i].error = std::move(error);
+    Write& write = group[i];
+    // Trouble of the cluster while a refused key is removed must not be skipped with that key.
+    const bool is_worse =
+        !error.empty() && is_refusal(write.piece, write.error) && !is_refusal(write.piece, error);
+    if ((write.error.empty() || is_worse) && !is_replaceable) write.error = std::move(error);
   }
   return {};
 }
@@ -246,10 +261,14 @@ std::vector<WordViews> KeyWriter::rename_again(Write& write) {
   return conclude(write);
 }
 
-std::vector<WordViews> KeyWriter::remove_staged(Write& write) {
-  const bool has_failed = write.piece.is_abandoned || !write.error.empty();
-  if (!write.is_staged || !write.piece.is_last || !has_failed) return {};
-  return {WordViews{"DEL", keep(write.piece.staging_key())}};
+std::vector<WordViews> KeyWriter::remove_failed(Write& write) {
+  const KeyPiece& piece = write.piece;
+  if (!piece.is_last || (!piece.is_abandoned && write.error.empty())) return {};
+  std::vector<WordViews> commands;
+  if (write.is_staged) commands.push_back({"DEL", keep(piece.staging_key())});
+  if (mode_ == Mode::kMirror && !write.error.empty() && is_refusal(piece, write.error))
+    commands.push_back({"DEL", piece.key});
+  return commands;
 }
 
 }  // namespace torc::ctl

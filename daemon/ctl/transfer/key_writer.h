@@ -16,13 +16,17 @@
 
 namespace torc::ctl {
 
+// Whether the error is about this key, and not about the state of the cluster.
+bool is_refusal(const KeyPiece& last, std::string_view error);
+
 class KeyWriter {
  public:
   // Called once for each key, in their order, with its last piece and its flaw or the server's
   // error; that is empty if the key is stored. Its failure is that of add() or flush().
   using Report = std::function<Outcome(const KeyPiece& last, const std::string& error)>;
-  // kDryRun writes nothing, and reports what the server is known to refuse.
-  enum class Mode { kWrite, kDryRun };
+  // kDryRun writes nothing, and reports what the server is known to refuse. kMirror deletes
+  // the key that a refused one was to replace, so that no outdated value stays.
+  enum class Mode { kWrite, kDryRun, kMirror };
 
   KeyWriter(Client& client, Report report, Mode mode = Mode::kWrite)
       : client_(client), report_(std::move(report)), mode_(mode) {}
@@ -50,14 +54,14 @@ class KeyWriter {
   std::vector<WordViews> fill(Write& write);
   std::vector<WordViews> conclude(Write& write);
   std::vector<WordViews> rename_again(Write& write);
-  std::vector<WordViews> remove_staged(Write& write);
+  std::vector<WordViews> remove_failed(Write& write);
   std::string_view keep(std::string word) { return words_.emplace_back(std::move(word)); }
 
   Client& client_;
   const Report report_;
   const Mode mode_;
   std::vector<Write> waiting_;                // of one database
-  std::map<std::string, bool> waiting_keys_;  // and whether each is staged
+  std::map<std::string, bool> waiting_keys_;  // and whether each may end after its group
   size_t bytes_ = 0;                          // of those that wait
   size_t staged_bytes_ = 0;                   // of the keys that the next group renames
   std::string earlier_error_;                 // of the key whose last piece is still to come

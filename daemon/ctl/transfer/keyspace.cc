@@ -7,6 +7,7 @@
 #include "daemon/ctl/cluster_status.h"
 #include "daemon/ctl/counted.h"
 #include "daemon/ctl/top_text.h"
+#include "daemon/ctl/transfer/redis_commands.h"
 #include "daemon/input/number.h"
 
 namespace torc::ctl {
@@ -85,7 +86,7 @@ Outcome Keyspace::open_redis(Client& client) {
   if (is_cut_off(text_of(**info))) omissions_.gaps.emplace_back(kCutOffReplica);
   replication_id_ = replication_id_in(text_of(**info));
   if (!replication_id_.empty()) run_ids_.insert(replication_id_);
-  note_info(text_of(**info));
+  note_info(client, text_of(**info));
   return {};
 }
 
@@ -106,7 +107,7 @@ Outcome Keyspace::open_masters(Client& client) {
     const auto info = clients_.back()->ask({"INFO"});
     if (!info)
       return std::unexpected("at the master " + master.address.numeric + ": " + info.error());
-    note_info(text_of(**info));
+    note_info(*clients_.back(), text_of(**info));
   }
   if (!served.all())
     omissions_.gaps.push_back("no master has " + counted((~served).count(), "slot"));
@@ -118,7 +119,7 @@ void Keyspace::note_databases(std::string_view info) {
   for (const auto& [database, keys] : read_keyspace(info)) databases_.insert(database);
 }
 
-void Keyspace::note_info(std::string_view info) {
+void Keyspace::note_info(Client& client, std::string_view info) {
   run_ids_.emplace(info_field(info, "run_id"));
   note_databases(info);
   for (const auto& [database, keys] : read_keyspace(info)) {
@@ -130,6 +131,7 @@ void Keyspace::note_info(std::string_view info) {
     }
   }
   if (strings_only_) return;
+  if (!denies_element_lifetimes(info)) check_lifetime_commands(client);
   const auto has = [info](std::string_view name) {
     return !info_field(info, name).empty() && info_field(info, name) != "0";
   };
@@ -140,6 +142,18 @@ void Keyspace::note_info(std::string_view info) {
   if (has("number_of_cached_scripts")) {
     add_once(omissions_.left_out, "the cached scripts, which a Redis does not list");
   }
+}
+
+void Keyspace::check_lifetime_commands(Client& client) {
+  const auto listed = only(ask_with_retries(client, {WordViews{"COMMAND"}}));
+  if (!listed) {
+    return add_once(omissions_.gaps,
+                    "lifetimes of elements are unknown without COMMAND: " + listed.error());
+  }
+  const std::string name = RedisCommands(**listed).unknown_lifetime_command();
+  if (name.empty()) return;
+  add_once(omissions_.gaps, "it lacks any lifetimes that the command " + name +
+                                " has given, which torc cannot read");
 }
 
 Outcome Keyspace::scan(const PageVisitor& visit) {
@@ -184,7 +198,7 @@ Outcome Keyspace::scan_at(Client& client, const PageVisitor& visit) {
 }
 
 Outcome Keyspace::read(Client& client, const WordViews& keys, const KeySink& sink) {
-  KeyReader reader(client, server_, strings_only_);
+  KeyReader reader(dialects_.try_emplace(&client, client).first->second, server_, strings_only_);
   Outcome done = reader.read(keys, sink);
   omissions_.other_types += reader.left_out();
   omissions_.lead_ms = std::max(omissions_.lead_ms, reader.lead_ms());
@@ -203,11 +217,7 @@ Outcome Keyspace::read_all(const KeySink& sink) {
 Outcome Keyspace::read_scripts(const KeySink& sink) {
   const auto scripts = only(ask_with_retries(*clients_.front(), {WordViews{"SCRIPT", "LIST"}}));
   if (!scripts) {
-    if (scripts.error().starts_with("NOPERM")) {  // no more this user's than others' keys are
-      omissions_.left_out.push_back("the scripts: " + scripts.error());
-    } else {
-      omissions_.gaps.push_back("it lacks the scripts: " + scripts.error());
-    }
+    omissions_.gaps.push_back("it lacks the scripts: " + scripts.error());
     return {};
   }
   for (const redisReply* const script : parts_of(**scripts)) {
@@ -241,13 +251,20 @@ std::expected<WordViews, std::string> Keyspace::absent(uint32_t database, const 
 
 Outcome Keyspace::refresh() {
   for (Client* const client : clients_) {
-    const auto info =
-        only(ask_with_retries(*client, {WordViews{"INFO", "keyspace", "replication"}}));
-    if (!info) return std::unexpected(info.error());
-    if (is_cut_off(text_of(**info))) return std::unexpected(kCutOffReplica);
-    if (replication_id_in(text_of(**info)) != replication_id_)
+    // Redis 6.2 takes one section at a time.
+    const auto replies = ask_with_retries(
+        *client, {WordViews{"INFO", "keyspace"}, WordViews{"INFO", "replication"}});
+    if (!replies) return std::unexpected(replies.error());
+    std::string info;
+    for (const Reply& reply : *replies) {
+      if (reply->type == REDIS_REPLY_ERROR)
+        return std::unexpected("--follow needs INFO: " + std::string(text_of(*reply)));
+      info += text_of(*reply);
+    }
+    if (is_cut_off(info)) return std::unexpected(kCutOffReplica);
+    if (replication_id_in(info) != replication_id_)
       return std::unexpected("this Redis has changed its role or its master");
-    note_databases(text_of(**info));
+    note_databases(info);
   }
   const auto moved = moved_slots();
   if (!moved) return std::unexpected(moved.error());

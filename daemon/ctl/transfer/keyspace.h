@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <expected>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -64,7 +65,8 @@ class Keyspace {
   Outcome open_redis(Client& client);
   Outcome open_masters(Client& client);
   void note_databases(std::string_view info);
-  void note_info(std::string_view info);
+  void note_info(Client& client, std::string_view info);
+  void check_lifetime_commands(Client& client);
   Outcome scan_at(Client& client, const PageVisitor& visit);
   Outcome read_scripts(const KeySink& sink);
   // Names a master whose slots have moved; empty if there is none.
@@ -75,6 +77,7 @@ class Keyspace {
   bool strings_only_ = false;
   std::vector<Client*> clients_;
   std::vector<std::unique_ptr<Client>> owned_;
+  std::map<const Client*, Dialect> dialects_;
   std::vector<RedisMaster> masters_;  // of a Redis Cluster, in the order of `clients_`
   std::set<uint32_t> databases_;
   uint64_t estimated_keys_ = 0;

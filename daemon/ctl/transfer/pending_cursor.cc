@@ -2,6 +2,8 @@
 
 #include <cassert>
 
+#include "daemon/ctl/transfer/stream_replies.h"
+
 namespace torc::ctl {
 
 WordViews PendingCursor::question(std::string_view key, std::string_view group, size_t count) {
@@ -11,15 +13,17 @@ WordViews PendingCursor::question(std::string_view key, std::string_view group, 
   return {"XPENDING", key, group, from_, "+", count_text_};
 }
 
-std::expected<std::vector<PendingEntry>, std::string> PendingCursor::take(const redisReply& page) {
-  std::vector<PendingEntry> entries;
+std::expected<std::vector<Delivery>, std::string> PendingCursor::take(const redisReply& page) {
+  std::vector<Delivery> entries;
   for (const redisReply* const entry : parts_of(page)) {
     const auto columns = parts_of(*entry);
     if (columns.size() < 4) return std::unexpected("the answer to XPENDING is not understood");
     entries.push_back({std::string(text_of(*columns[0])), std::string(text_of(*columns[1])),
-                       columns[2]->integer, columns[3]->integer});
+                       time_of_idle(columns[2]->integer),
+                       static_cast<uint64_t>(columns[3]->integer)});
   }
-  from_ = entries.size() < count_ ? "" : "(" + entries.back().id;
+  constexpr std::string_view kHighestId = "18446744073709551615-18446744073709551615";
+  from_ = entries.size() < count_ || entries.back().id == kHighestId ? "" : "(" + entries.back().id;
   return entries;
 }
 

@@ -1,5 +1,6 @@
 // PendingCursor: pages through the pending entries of one consumer group. It makes each XPENDING
-// and reads its answer; the caller sends it, alone or in a pipeline. Pure.
+// and reads its answer; the caller sends it, alone or in a pipeline. An entry that XNACK of
+// Redis 8 has released comes as one that the consumer with the empty name got in 1970.
 #pragma once
 
 #include <cstddef>
@@ -9,23 +10,16 @@
 #include <vector>
 
 #include "daemon/ctl/client.h"
-#include "daemon/ctl/transfer/key_piece.h"
+#include "daemon/ctl/transfer/stream_builder.h"
 
 namespace torc::ctl {
-
-struct PendingEntry {
-  std::string id;
-  std::string consumer;
-  long long idle_ms = 0;
-  long long deliveries = 0;
-};
 
 class PendingCursor {
  public:
   // The command for the next page. Its words last until take().
   WordViews question(std::string_view key, std::string_view group, size_t count);
   // REQUIRES: `page` is the answer to the last question, and no error.
-  std::expected<std::vector<PendingEntry>, std::string> take(const redisReply& page);
+  std::expected<std::vector<Delivery>, std::string> take(const redisReply& page);
   bool is_at_end() const { return from_.empty(); }
 
  private:

@@ -1,112 +1,94 @@
 #include "daemon/ctl/transfer/stream_reader.h"
 
-#include <chrono>
+#include <algorithm>
 #include <utility>
 #include <vector>
 
 #include "daemon/ctl/transfer/page_size.h"
 #include "daemon/ctl/transfer/pending_cursor.h"
+#include "daemon/ctl/transfer/stream_builder.h"
+#include "daemon/ctl/transfer/stream_replies.h"
 
 namespace torc::ctl {
-
-std::string word_at(const redisReply& array, size_t index) {
-  if (index >= array.elements) return {};
-  const redisReply& part = *array.element[index];
-  return part.type == REDIS_REPLY_INTEGER ? std::to_string(part.integer)
-                                          : std::string(text_of(part));
-}
-
-std::string word_named(const redisReply& pairs, std::string_view name) {
-  for (size_t i = 0; i < pairs.elements; i += 2) {
-    if (text_of(*pairs.element[i]) == name) return word_at(pairs, i + 1);
-  }
-  return {};
-}
-
-Words joined(Words first, const Words& second) {
-  first.insert(first.end(), second.begin(), second.end());
-  return first;
-}
-
 namespace {
 
-void add_option(Words& command, const char* name, std::string value) {
-  if (!value.empty()) command.insert(command.end(), {name, std::move(value)});
-}
-
-// Each step returns false if the reading is over: for `failure_`, or for what `end_` says.
+// Each step returns false if the reading is over: for a failure, or for what `end_` says.
 class StreamReader {
  public:
-  StreamReader(Client& client, const std::string& key, PieceCutter& cutter)
-      : client_(client), key_(key), cutter_(cutter) {}
+  StreamReader(Dialect& server, const std::string& key, PieceCutter& cutter)
+      : server_(server), key_(key), builder_(key, cutter) {}
 
   std::expected<PagesEnd, std::string> read() {
-    std::vector<Reply> last;
-    if (read_entries(last) && add_last_id(*last[1])) {
-      for (const redisReply* const group : parts_of(*last[2])) {
-        if (!read_group(*group)) break;
-      }
-    }
+    read_pages();
+    if (failure_) failure_ = builder_.outcome();
     if (!failure_) return std::unexpected(failure_.error());
     return end_;
   }
 
  private:
-  // The last page comes with the state of the stream and of its groups, which so fit its entries.
-  bool read_entries(std::vector<Reply>& replies) {
+  // Each page comes with the marks of the stream, which so fit the last one.
+  bool read_pages() {
     PageSize size;
+    bool has_read_groups = false;
     for (std::string from = "-";;) {
       const size_t count = size.count();
       const std::string count_text = std::to_string(count);
+      std::vector<Reply> replies;
       if (!ask({{"XRANGE", key_, from, "+", "COUNT", count_text},
                 {"XINFO", "STREAM", key_},
-                {"XINFO", "GROUPS", key_},
                 WordViews{"PEXPIRETIME", key_}},
                replies)) {
         return false;
       }
       const redisReply& page = *replies.front();
+      const redisReply& stream = *replies[1];
       if (size.shrinks_for(page)) continue;
       end_.expires_at_ms = replies.back()->integer;
-      if (!are_answers(replies)) return false;
-      for (const redisReply* const entry : parts_of(page)) {
-        if (!add_entry(*entry)) return false;
+      if (!are_answers(replies) || !is_known(stream)) return false;
+      if (!std::exchange(has_read_groups, true) && word_named(stream, "groups") != "0") {
+        if (!read_groups()) return false;
+        continue;
       }
-      if (page.elements < count) return true;
-      const std::string id = word_at(*page.element[page.elements - 1], 0);
-      if (id == word_named(*replies[1], "last-generated-id")) return true;
+      for (const redisReply* const entry : parts_of(page)) add_entry(*entry);
+      const StreamMarks marks = marks_of(stream);
+      const std::string id =
+          page.elements < count ? marks.last_id : word_at(*page.element[page.elements - 1], 0);
+      if (id == marks.last_id) {
+        builder_.finish(marks);
+        return true;
+      }
       from = "(" + id;
       size.adapt_to(page);
     }
   }
 
-  bool add_entry(const redisReply& entry) {
-    Words command = {"XADD", key_, word_at(entry, 0)};
+  void add_entry(const redisReply& entry) {
+    Words fields;
     if (entry.elements == 2) {
       for (const redisReply* const word : parts_of(*entry.element[1]))
-        command.emplace_back(text_of(*word));
+        fields.emplace_back(text_of(*word));
     }
-    has_entries_ = true;
-    return add(std::move(command));
+    builder_.add_entry(word_at(entry, 0), std::move(fields));
   }
 
-  bool add_last_id(const redisReply& stream) {
-    // As Redis makes an empty stream in its own log.
-    if (!has_entries_ && !add({"XADD", key_, "MAXLEN", "0", "0-1", "x", "y"})) return false;
-    return add(joined({"XSETID", key_}, last_id_words(stream)));
+  bool read_groups() {
+    std::vector<Reply> replies;
+    if (!ask({{"XINFO", "GROUPS", key_}}, replies) || !are_answers(replies)) return false;
+    return std::ranges::all_of(parts_of(*replies.front()),
+                               [this](const redisReply* group) { return read_group(*group); });
   }
 
   bool read_group(const redisReply& group) {
     const std::string name = word_named(group, "name");
-    Words command = joined({"XGROUP", "CREATE", key_, name}, position_words(group));
     std::vector<Reply> replies;
-    if (!add(std::move(command)) || !ask({{"XINFO", "CONSUMERS", key_, name}}, replies) ||
+    if (!is_known(group) || !ask({{"XINFO", "CONSUMERS", key_, name}}, replies) ||
         !are_answers(replies)) {
       return false;
     }
+    builder_.add_group(name, position_of(group));
     for (const redisReply* const consumer : parts_of(*replies.front())) {
-      if (!add({"XGROUP", "CREATECONSUMER", key_, name, word_named(*consumer, "name")}))
-        return false;
+      if (!is_known(*consumer)) return false;
+      builder_.add_consumer(name, word_named(*consumer, "name"), seen_ms_of(*consumer));
     }
     return word_named(group, "pending") == "0" || read_pending(name);
   }
@@ -118,43 +100,19 @@ class StreamReader {
       if (!ask({cursor.question(key_, group, size.count())}, replies) || !are_answers(replies))
         return false;
       const auto page = cursor.take(*replies.front());
-      if (!page) end_.error = page.error();
-      if (!page || !add_pending(group, *page, size)) return false;
-    }
-    return true;
-  }
-
-  bool add_pending(const std::string& group, const std::vector<PendingEntry>& page,
-                   PageSize& size) {
-    const auto now = std::chrono::system_clock::now().time_since_epoch();
-    const long long now_ms = std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
-    std::vector<WordViews> questions;
-    questions.reserve(page.size());
-    for (const PendingEntry& entry : page)
-      questions.push_back({"XRANGE", key_, entry.id, entry.id});
-    std::vector<Reply> messages;
-    if (!ask(questions, messages) || !are_answers(messages)) return false;
-    std::vector<redisReply*> parts;
-    for (size_t i = 0; i < page.size(); ++i) {
-      parts.push_back(messages[i].get());
-      const PendingEntry& entry = page[i];
-      if (messages[i]->elements > 0 &&
-          !add({"XCLAIM", key_, group, entry.consumer, "0", entry.id, "TIME",
-                std::to_string(now_ms - entry.idle_ms), "RETRYCOUNT",
-                std::to_string(entry.deliveries), "FORCE", "JUSTID"})) {
+      if (!page) {
+        end_.error = page.error();
         return false;
       }
+      for (const Delivery& delivery : *page) builder_.add_delivery(group, delivery);
+      size.adapt_to(*replies.front());
     }
-    // It is the messages that take the memory.
-    redisReply all{};
-    all.element = parts.data();
-    all.elements = parts.size();
-    size.adapt_to(all);
     return true;
   }
 
   bool ask(const std::vector<WordViews>& commands, std::vector<Reply>& replies) {
-    auto answered = ask_with_retries(client_, commands);
+    if (!builder_.outcome()) return false;
+    auto answered = server_.ask(commands);
     if (answered) {
       replies = *std::move(answered);
     } else {
@@ -174,37 +132,23 @@ class StreamReader {
     return true;
   }
 
-  bool add(Words command) {
-    failure_ = cutter_.add_command(std::move(command));
-    return failure_.has_value();
+  bool is_known(const redisReply& info) {
+    end_.error = flaw_of_info(info);
+    return end_.error.empty();
   }
 
-  Client& client_;
+  Dialect& server_;
   const std::string& key_;
-  PieceCutter& cutter_;
-  bool has_entries_ = false;
+  StreamBuilder builder_;
   PagesEnd end_;
-  Outcome failure_;
+  Outcome failure_;  // of the server
 };
 
 }  // namespace
 
-Words last_id_words(const redisReply& stream) {
-  Words words = {word_named(stream, "last-generated-id")};
-  add_option(words, "ENTRIESADDED", word_named(stream, "entries-added"));
-  add_option(words, "MAXDELETEDID", word_named(stream, "max-deleted-entry-id"));
-  return words;
-}
-
-Words position_words(const redisReply& group) {
-  Words words = {word_named(group, "last-delivered-id")};
-  add_option(words, "ENTRIESREAD", word_named(group, "entries-read"));
-  return words;
-}
-
-std::expected<PagesEnd, std::string> read_stream(Client& client, const std::string& key,
+std::expected<PagesEnd, std::string> read_stream(Dialect& server, const std::string& key,
                                                  PieceCutter& cutter) {
-  return StreamReader(client, key, cutter).read();
+  return StreamReader(server, key, cutter).read();
 }
 
 }  // namespace torc::ctl

@@ -3,35 +3,29 @@
 // written may be of no single moment. One thread.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <expected>
 #include <map>
-#include <set>
 #include <string>
 #include <vector>
 
 #include "daemon/ctl/client.h"
-#include "daemon/ctl/transfer/key_piece.h"
+#include "daemon/ctl/transfer/stream_builder.h"
 
 namespace torc::ctl {
 
 struct StreamState {
-  struct Pending {
-    std::string consumer;
-    long long deliveries = 0;
-    std::chrono::steady_clock::time_point delivered_at;
-  };
   struct Group {
-    Words position;  // the end of XGROUP CREATE or SETID
-    std::set<std::string> consumers;
-    std::map<std::string, Pending> pending;  // by id
+    GroupPosition position;
+    std::map<std::string, uint64_t> seen_ms;  // by consumer
+    std::map<std::string, Delivery> pending;  // by id
   };
 
-  std::string error;  // of the server, about this key; the rest is then incomplete
-  Words last_id;      // the end of XSETID
+  std::string error;  // of the server, or a flaw, about this key; the rest is then incomplete
+  StreamMarks marks;
   std::map<std::string, Group> groups;
 
+  bool is_equal_but_for_times(const StreamState& other) const;
   // Times count in whole seconds, so two readings of one state now and then differ in it.
   uint64_t digest() const;
 };
@@ -40,7 +34,7 @@ struct StreamState {
 std::expected<std::vector<StreamState>, std::string> read_stream_states(Client& client,
                                                                         const Words& keys);
 
-// Times of delivery that are less than a second apart count as equal.
+// Times that are less than a second apart count as equal.
 std::vector<Words> commands_between(const std::string& key, const StreamState& found,
                                     const StreamState& wanted);
 

@@ -95,7 +95,7 @@ def verify():
         holds(kind, kind, ELEMENTS)
         holds(f"medium:{kind}", kind, MEDIUM)
     expect("the expiries", [ask("PEXPIRETIME", key) for key in ("list", "medium:list", "set")], [EXPIRY, EXPIRY, -1])
-    expect("staged keys", ask("KEYS", "*.torc-partial"), [])
+    expect("staged keys", ask("KEYS", "*.torc-partial*"), [])
 
 
 class Meanwhile:

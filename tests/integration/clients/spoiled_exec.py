@@ -47,7 +47,7 @@ def main(fate, port, to, torc, *arguments):
             if fate == "done":
                 ask_first(command)
             if fate == "lost":
-                ask(b"DEL large.torc-partial\r\n")
+                ask(b"DEL large.torc-partial-8c1f5e7a\r\n")
             client.sendall(b"-UNAVAILABLE now\r\n" if fate == "refused" else b"-TIMEOUT outcome unknown\r\n")
             continue
         if name == b"EXEC" and fate == "late":
