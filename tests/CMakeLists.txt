@@ -71,6 +71,8 @@ endif()
 # Benchmarks. Those of placement and the golden tables as a program are not built by default.
 add_executable(copy_bench bench/copy_bench.cc)
 target_link_libraries(copy_bench PRIVATE torc_flags torc_rocks)
+add_executable(memtable_bench EXCLUDE_FROM_ALL bench/memtable_bench.cc)
+target_link_libraries(memtable_bench PRIVATE torc_flags torc_rocks PkgConfig::JEMALLOC)
 add_executable(load_bench EXCLUDE_FROM_ALL bench/load_bench.cc)
 target_link_libraries(load_bench PRIVATE torc_flags torc_shell PkgConfig::HIREDIS)
 add_executable(hot_path bench/hot_path.cc)

@@ -19,6 +19,7 @@
 #include "storage/rocks/checkpoints.h"
 #include "storage/rocks/compression_ratio.h"
 #include "storage/rocks/data_dir.h"
+#include "storage/rocks/hash_memtable.h"
 #include "storage/rocks/logged_keys.h"
 #include "storage/rocks/memtables.h"
 #include "storage/rocks/rocks_options.h"
@@ -44,21 +45,6 @@ std::string_view view(const rocksdb::Slice& bytes) {
 // As the keys that a scan has listed are. The next ones are likely to be in the same blocks.
 bool are_neighbours(std::span<const rocksdb::Slice> keys) {
   return keys.size() > 1 && keys.front().difference_offset(keys.back()) >= kPartitionPrefixBytes;
-}
-
-// By the first bytes of their keys: each search in the memtable then begins where the last has
-// ended. Those of one key keep their order.
-std::vector<std::pair<uint64_t, const Mutation*>> by_key(std::span<const Mutation> mutations) {
-  std::vector<std::pair<uint64_t, const Mutation*>> sorted;
-  sorted.reserve(mutations.size());
-  for (const Mutation& mutation : mutations) {
-    uint64_t prefix = 0;
-    for (size_t i = 0; i < sizeof prefix; ++i)
-      prefix = prefix << 8 | (i < mutation.key.size() ? static_cast<uint8_t>(mutation.key[i]) : 0);
-    sorted.emplace_back(prefix, &mutation);
-  }
-  std::ranges::sort(sorted);
-  return sorted;
 }
 
 }  // namespace
@@ -117,12 +103,13 @@ struct RocksEngine::Impl {
     batch.PutLogData(log_stamp);
     return batch;
   }
-  Status write(rocksdb::WriteBatch& batch, bool sync) {
+  Status write(rocksdb::WriteBatch& batch, bool sync, std::span<const std::string_view> keys = {}) {
     std::call_once(first_write, [this] { damage->wait_for_writes(*db); });
     if (Status status = torn.check(); !status.ok()) return status;
     if (batch.GetDataSize() >= kLargeBatchBytes) limit_memtables(*db, memtable_bytes);
     rocksdb::WriteOptions options;
     options.sync = sync;
+    const UpcomingKeys upcoming(keys);
     const rocksdb::Status written = db->Write(options, &batch);
     has_written = true;
     if (sync && written.ok()) mark_synced();
@@ -308,15 +295,15 @@ Status RocksEngine::write(std::span<const Mutation> mutations, bool sync) {
   }
   rocksdb::WriteBatch batch = impl_->new_batch(bytes);
   impl_->logged->add_if_due(*this, batch);
-  for (const auto& [prefix, mutation] : by_key(mutations)) {
+  for (const Mutation& mutation : mutations) {
     const rocksdb::Status added =
-        mutation->value ? batch.Put(mutation->key, *mutation->value) : batch.Delete(mutation->key);
+        mutation.value ? batch.Put(mutation.key, *mutation.value) : batch.Delete(mutation.key);
     if (!added.ok()) return from_rocks(added);
   }
-  const Status written = impl_->write(batch, sync);
-  impl_->logged->note_write(written);
   std::vector<std::string_view> keys(mutations.size());
   std::ranges::transform(mutations, keys.begin(), &Mutation::key);
+  const Status written = impl_->write(batch, sync, keys);
+  impl_->logged->note_write(written);
   prefetch(keys);
   for (const Mutation& mutation : mutations) {
     // After a failed write, only the map knows what is stored.
@@ -356,7 +343,6 @@ std::vector<std::string> RocksEngine::keys_in_gap(std::string_view begin, std::s
 Status RocksEngine::delete_range(std::string_view begin, std::string_view end, bool sync) {
   assert(!end.empty());
   if (begin >= end) return {};
-  if (has_insert_hint(begin)) return {StatusCode::kInvalidArgument, "a range begins at a record"};
   rocksdb::WriteBatch batch = impl_->new_batch();
   const rocksdb::Status added = batch.DeleteRange(begin, end);
   if (!added.ok()) return from_rocks(added);

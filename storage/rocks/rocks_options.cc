@@ -4,28 +4,24 @@
 #include <rocksdb/convenience.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/flush_block_policy.h>
-#include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 
 #include <algorithm>
-#include <array>
 #include <memory>
-#include <numeric>
 #include <utility>
 
 #include "storage/key_codec.h"
 #include "storage/recovery/bad_sectors.h"
 #include "storage/recovery/table_footer.h"
+#include "storage/rocks/hash_memtable.h"
 #include "storage/rocks/info_log.h"
+#include "storage/rocks/log_space.h"
 
 namespace torc::storage {
 namespace {
 
-// A memtable is a skip list, whose search is the largest part of a write. In one of 4 MiB it takes
-// two thirds of the time that it takes in one of 64 MiB, since the processor's caches hold more of
-// it. So many become one table, and three times as many may wait.
-constexpr int kMemtablesOfTable = 16;
-constexpr int kMemtablesMax = 3 * kMemtablesOfTable;
+// One takes the writes, one becomes a table, and one may wait for that.
+constexpr int kMemtablesMax = 3;
 
 // A compaction writes its tables anew before it deletes the old ones. What it may take then, about
 // 16 tables of this size, has to fit into the reserve that the daemon keeps free (Replica).
@@ -80,31 +76,7 @@ struct BlockPolicyFactory : rocksdb::FlushBlockBySizePolicyFactory {
   }
 };
 
-// The search for a key in a memtable begins where that for the last key of its group has ended. A
-// group is 16 neighbouring partitions.
-class NeighbourGroups : public rocksdb::SliceTransform {
- public:
-  NeighbourGroups() { std::iota(names_.begin(), names_.end(), 0); }
-  const char* Name() const override { return "torc.NeighbourGroups"; }
-  bool InDomain(const rocksdb::Slice& key) const override {
-    return has_insert_hint(key.ToStringView());
-  }
-  rocksdb::Slice Transform(const rocksdb::Slice& key) const override {
-    const uint16_t& name = names_[decode_data_key(key.ToStringView())->partition / 16 % kGroups];
-    return {reinterpret_cast<const char*>(&name), sizeof name};
-  }
-
- private:
-  static constexpr size_t kGroups = 256;
-  std::array<uint16_t, kGroups> names_{};
-};
-
 }  // namespace
-
-bool has_insert_hint(std::string_view key) {
-  const auto data = decode_data_key(key);
-  return data && !data->key.empty();  // with an empty one a partition begins
-}
 
 rocksdb::Options make_options(StoreMemory& memory, uint64_t disk_bytes) {
   const uint64_t table_bytes =
@@ -113,8 +85,8 @@ rocksdb::Options make_options(StoreMemory& memory, uint64_t disk_bytes) {
   rocksdb::Options options;
   // Never destroyed, like RocksDB's own: its threads may outlive main().
   static rocksdb::Env* const env =
-      rocksdb::NewCompositeEnv(with_lenient_info_log(with_checked_footers(
-                                   with_bad_sectors_as_damage(rocksdb::FileSystem::Default()))))
+      rocksdb::NewCompositeEnv(with_log_space_in_steps(with_lenient_info_log(with_checked_footers(
+                                   with_bad_sectors_as_damage(rocksdb::FileSystem::Default())))))
           .release();
   options.env = env;
   options.target_file_size_base = table_bytes;
@@ -131,11 +103,7 @@ rocksdb::Options make_options(StoreMemory& memory, uint64_t disk_bytes) {
   options.enable_write_thread_adaptive_yield = false;
   options.write_buffer_size = memory.memtable_bytes / kMemtablesMax;
   options.max_write_buffer_number = kMemtablesMax;
-  options.min_write_buffer_number_to_merge = kMemtablesOfTable;
-  options.memtable_insert_with_hint_prefix_extractor = std::make_shared<NeighbourGroups>();
-  // A filter spares most searches for keys that are not there.
-  options.memtable_whole_key_filtering = true;
-  options.memtable_prefix_bloom_size_ratio = 0.02;
+  options.memtable_factory = hash_memtables(options.write_buffer_size);
   options.max_total_wal_size = memory.memtable_bytes / 3 * 4;
   options.bytes_per_sync = 1 << 20;
   options.wal_bytes_per_sync = 1 << 20;

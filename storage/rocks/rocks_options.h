@@ -5,7 +5,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <string_view>
 
 #include "storage/rocks/rocks_engine.h"
 
@@ -20,9 +19,5 @@ constexpr size_t value_cache_bytes(size_t cache_bytes) {
 
 // On a disk of so many bytes. `memory.memtable_bytes` is then the limit to keep.
 rocksdb::Options make_options(StoreMemory& memory, uint64_t disk_bytes);
-
-// No range deletion may begin at such a key: RocksDB would follow its hint into the list of the
-// records, and damage both.
-bool has_insert_hint(std::string_view key);
 
 }  // namespace torc::storage

@@ -196,7 +196,6 @@ TEST_CASE("rocks engine: a partition is dropped between writes to it and to its 
   for (const uint32_t partition : {1, 2}) write(partition, "before");
   REQUIRE((*engine)->delete_range(partition_range(2).begin, partition_range(2).end, true).ok());
   for (const uint32_t partition : {1, 2}) write(partition, "after");
-  CHECK_FALSE((*engine)->delete_range(data_key(1, "k"), data_range().end, true).ok());
   for (int opened = 0; opened < 2; ++opened) {
     int records = 0;
     const auto count = [&](std::string_view, std::string_view) { return ++records > 0; };
