@@ -95,6 +95,17 @@ groups:
         annotations:
           summary: "{{ $value | humanize }} requests fail each second"
           action: See `torc status` and `torc top`.
+      - alert: TorcCommandsFail
+        # With any error. Libraries expect a few, such as NOSCRIPT.
+        expr: |
+          sum by (command) (rate(torc_command_errors_total[5m])) > 1
+            and sum by (command) (rate(torc_command_errors_total[5m])) > 0.1 * sum by (command) (rate(torc_commands_total[5m]))
+            unless on () ALERTS{alertname="TorcRequestsFail"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.command }} fails {{ $value | humanize }} times each second"
+          action: See the error in the log of the program that sends it.
       - alert: TorcWritesSlow
         expr: |
           histogram_quantile(0.99, sum by (le) (rate(torc_request_duration_seconds_bucket{kind="write"}[5m]))) > 0.5

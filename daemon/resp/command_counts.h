@@ -1,18 +1,37 @@
-// CommandCounts: what became of the commands of all clients, by command, for monitoring. Counted by
-// the Pipeline as it writes the answers. A plain value.
+// CommandCounts: what became of the commands of all clients, and how long they took, by command.
+// The Pipeline counts as it writes the answers. INFO, the metrics and the live page are all derived
+// from this one count. Plain values.
 #pragma once
 
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "daemon/node/base/latency.h"
 
 namespace torc::resp {
 
 struct CommandCount {
-  uint64_t requests = 0;  // answered
-  uint64_t errors = 0;    // of these
-  uint64_t hits = 0;      // keys that were read and found
+  uint64_t requests = 0;     // answered, or given up by their client while they ran
+  uint64_t errors = 0;       // of these
+  uint64_t unavailable = 0;  // of the errors: UNAVAILABLE and LOADING
+  uint64_t timeouts = 0;     // of the errors
+  uint64_t hits = 0;         // keys that were read and found
   uint64_t misses = 0;
+  node::Latency latency{};  // of those that the CommandTimer times
+
+  // `answer`: in RESP; only an error is looked at.
+  void add(std::string_view answer, std::optional<uint64_t> duration_us) {
+    ++requests;
+    if (duration_us) latency.add(*duration_us, 1);
+    if (answer.starts_with('-')) add_error(answer);
+  }
+  void add(const CommandCount& other);
+
+ private:
+  void add_error(std::string_view answer);
 };
 
 // A command's number is its position in commands(), plus 1. 0 stands for all that torc does not
@@ -20,5 +39,14 @@ struct CommandCount {
 using CommandNumber = uint8_t;
 constexpr size_t kCommandNumbers = 256;
 using CommandCounts = std::array<CommandCount, kCommandNumbers>;
+
+// Reads and writes are the commands on keys or on the keyspace, scripts and PUBLISH. A transaction
+// counts as its commands, and is timed as one write.
+struct CommandTotals {
+  CommandCount all{};
+  CommandCount reads{};
+  CommandCount writes{};
+};
+CommandTotals totals_of(const CommandCounts& counts);
 
 }  // namespace torc::resp

@@ -24,10 +24,12 @@ void append_size(size_t size, std::string& out) {
 
 }  // namespace
 
-void CommandTimer::on_command(const Arguments& arguments, bool may_be_logged) {
+void CommandTimer::on_command(const Arguments& arguments, Timing timing) {
   if (connection_.info.slow_log == nullptr) return;
   if (words_.empty()) restart();
-  const size_t words = may_be_logged ? arguments.size() : 0;
+  words_.push_back(static_cast<char>(timing));
+  if (timing != Timing::kLogged) return;
+  const size_t words = arguments.size();
   append_size(words, words_);
   for (size_t i = 0; i < kept_words(words); ++i) {
     append_size(arguments[i].size(), words_);
@@ -36,16 +38,18 @@ void CommandTimer::on_command(const Arguments& arguments, bool may_be_logged) {
 }
 
 void CommandTimer::restart() {
-  if (const SlowLog* const slow_log = connection_.info.slow_log) since_us_ = slow_log->now_us();
+  if (const SlowLog* const slow_log = connection_.info.slow_log)
+    batch_since_us_ = since_us_ = slow_log->now_us();
 }
 
-void CommandTimer::on_answer() {
-  if (words_.empty()) return;  // an error of the protocol answers no command
-  const uint64_t began_us = since_us_;
-  restart();
+std::optional<uint64_t> CommandTimer::on_answer() {
+  if (words_.empty()) return std::nullopt;  // an error of the protocol answers no command
+  const SlowLog& slow_log = *connection_.info.slow_log;
+  const uint64_t began_us = std::exchange(since_us_, slow_log.now_us());
   const uint64_t duration_us = since_us_ - began_us;
-  const int64_t threshold_us = connection_.info.slow_log->settings().slower_than_us;
-  const size_t words = take_number();
+  const int64_t threshold_us = slow_log.settings().slower_than_us;
+  const auto timing = static_cast<Timing>(words_[taken_++]);
+  const size_t words = timing == Timing::kLogged ? take_number() : 0;
   if (words > 0 && threshold_us >= 0 && std::cmp_greater_equal(duration_us, threshold_us)) {
     log(words, duration_us);
   } else {
@@ -53,6 +57,8 @@ void CommandTimer::on_answer() {
   }
   // No more is moved than was taken.
   if (taken_ >= words_.size() - taken_) words_.erase(0, std::exchange(taken_, 0));
+  if (timing == Timing::kNone) return std::nullopt;
+  return since_us_ - batch_since_us_;
 }
 
 void CommandTimer::trim() {

@@ -1,10 +1,13 @@
-// CommandTimer: times the commands of one connection, and adds the slow ones to the SlowLog. The
-// time of a command runs from its arrival, or from the answer before it if that is later, to its
-// own answer; so one delay is logged once, and not for a whole pipeline. Owned by a Session.
+// CommandTimer: times the commands of one connection, and adds the slow ones to the SlowLog. There
+// the time of a command runs from its arrival, or from the answer before it if that is later, to
+// its own answer; so one delay is logged once, and not for a whole pipeline. Its duration for the
+// CommandCounts begins with that of the first command of its batch, since all of a batch have
+// waited. Owned by a Session.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -18,9 +21,16 @@ class CommandTimer {
   // It does nothing for a connection without a SlowLog.
   explicit CommandTimer(const Connection& connection) : connection_(connection) {}
 
-  void on_command(const Arguments& arguments, bool may_be_logged);
-  // Of the oldest command.
-  void on_answer();
+  enum class Timing : uint8_t {
+    kNone,  // its time says nothing of the daemon: it waits for an element, or is only queued
+    kCounted,
+    kLogged,  // too, if it is slow
+  };
+  void on_command(const Arguments& arguments, Timing timing);
+  // A batch begins with the oldest command.
+  void on_batch() { batch_since_us_ = since_us_; }
+  // Of the oldest command. Returns its duration in microseconds, if it is timed.
+  std::optional<uint64_t> on_answer();
   // The oldest command has waited for its own client until now, which does not count.
   void restart();
 
@@ -37,12 +47,13 @@ class CommandTimer {
   void log(size_t words, uint64_t duration_us);
 
   const Connection& connection_;
-  // Of each command without an answer: its number of words, or 0 if it is not to be logged; then
+  // Of each command without an answer: its Timing; if that is kLogged, its number of words, and
   // the size and the beginning of the first ones. In one buffer, so that a command allocates
   // nothing.
   std::string words_;
   size_t taken_ = 0;  // of words_
   uint64_t since_us_ = 0;
+  uint64_t batch_since_us_ = 0;
 };
 
 }  // namespace torc::resp

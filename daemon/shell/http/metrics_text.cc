@@ -72,10 +72,6 @@ void add_node(const MetricsSnapshot& snapshot, MetricFamilies& families) {
   families.counter("torc_served_bytes_total", "Bytes of moving data that this daemon has sent.",
                    node.served_bytes);
   families.gauge("torc_copy_bytes_per_second", "The same, at present.", node.copy_rate);
-  families.counter("torc_gets_total", "Reads coordinated.", node.gets);
-  families.counter("torc_puts_total", "Writes and deletions coordinated.", node.puts);
-  families.counter("torc_unavailable_total", "Requests answered UNAVAILABLE.", node.unavailable);
-  families.counter("torc_timeouts_total", "Requests answered TIMEOUT.", node.timeouts);
   families.counter("torc_stale_retries_total", "Writes that began again under a higher ballot.",
                    node.stale_retries);
   families.counter("torc_read_repairs_total",
@@ -195,11 +191,26 @@ void add_commands(const ClientStats& clients, MetricFamilies& families) {
   counter("torc_command_misses_total", "Keys that commands read and did not find.",
           &resp::CommandCount::misses, true);
   families.begin(Type::Histogram, "torc_command_duration_seconds",
-                 "How long a key of a command took; under load, of one in eight.");
-  for (size_t number = 0; number < clients.latencies.size(); ++number) {
-    const node::Latency& latency = clients.latencies[number];
+                 "How long commands took, except those that block or are queued by MULTI.");
+  for (size_t number = 0; number < clients.by_command.size(); ++number) {
+    const node::Latency& latency = clients.by_command[number].latency;
     if (latency.count() > 0) families.add(latency, "command", name_of(number));
   }
+}
+
+void add_totals(const resp::CommandTotals& totals, MetricFamilies& families) {
+  families.counter("torc_client_requests_total", "Commands of clients.", totals.all.requests);
+  families.counter("torc_gets_total", "Commands that read, scans among them.",
+                   totals.reads.requests);
+  families.counter("torc_puts_total", "Commands that write or publish, and scripts that may.",
+                   totals.writes.requests);
+  families.counter("torc_unavailable_total", "Commands answered UNAVAILABLE or LOADING.",
+                   totals.all.unavailable);
+  families.counter("torc_timeouts_total", "Commands answered TIMEOUT.", totals.all.timeouts);
+  families.begin(Type::Histogram, "torc_request_duration_seconds",
+                 "How long reads and writes took, except those that block. EXEC is one write.");
+  families.add(totals.reads.latency, "kind", "read");
+  families.add(totals.writes.latency, "kind", "write");
 }
 
 void add_clients(const MetricsSnapshot& snapshot, MetricFamilies& families) {
@@ -217,12 +228,7 @@ void add_clients(const MetricsSnapshot& snapshot, MetricFamilies& families) {
                    clients.wrong_passwords);
   families.gauge("torc_client_held_bytes", "Bytes of running requests and unsent answers.",
                  clients.held_bytes);
-  families.counter("torc_client_requests_total", "Requests of clients, one per key.",
-                   clients.commands);
-  families.begin(Type::Histogram, "torc_request_duration_seconds",
-                 "How long clients' requests took, one per key; under load, of one in eight.");
-  families.add(clients.reads, "kind", "read");
-  families.add(clients.writes, "kind", "write");
+  add_totals(resp::totals_of(clients.by_command), families);
   add_commands(clients, families);
 }
 

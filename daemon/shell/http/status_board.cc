@@ -2,31 +2,18 @@
 
 #include <utility>
 
-#include "daemon/resp/commands.h"
+#include "daemon/resp/command_counts.h"
 
 namespace torc::shell {
 namespace {
 
-// By commands, as clients count: the node's own counters lack most commands and errors.
 Traffic traffic_of(const ClientStats& clients) {
-  Traffic traffic;
-  traffic.errors = clients.refused;
-  for (const resp::CommandCount& count : clients.by_command) traffic.errors += count.errors;
-  size_t number = 0;
-  for (const resp::Command& command : resp::commands()) {
-    const uint64_t requests = clients.by_command.at(++number).requests;
-    const node::Latency& latency = clients.latencies.at(number);
-    if (command.name == "EXEC") {
-      traffic.write_latency.add(latency);  // its commands were counted when they were queued
-    } else if (command.has_keys() && command.reads()) {
-      traffic.reads += requests;
-      traffic.read_latency.add(latency);
-    } else if (command.has_keys()) {
-      traffic.writes += requests;
-      traffic.write_latency.add(latency);
-    }
-  }
-  return traffic;
+  const resp::CommandTotals totals = resp::totals_of(clients.by_command);
+  return {.reads = totals.reads.requests,
+          .writes = totals.writes.requests,
+          .errors = totals.all.errors + clients.refused,
+          .read_latency = totals.reads.latency,
+          .write_latency = totals.writes.latency};
 }
 
 }  // namespace

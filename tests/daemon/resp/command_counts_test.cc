@@ -20,7 +20,6 @@ struct CountedTalk {
     session.on_bytes(command(arguments));
     while (!node.running.empty()) {
       FakeNode::Running running = node.take(node.running.size() - 1);
-      last_command = session.command_of(running.id);
       session.on_reply(running.id, *std::move(running.reply));
       if (session.wants_bytes()) session.resume();
     }
@@ -30,14 +29,12 @@ struct CountedTalk {
     const Command* found = find_command(name);
     return found == nullptr ? 0 : static_cast<size_t>(found - commands().data()) + 1;
   }
-  size_t last_command = 0;
 };
 
 TEST_CASE("command counts: answers, errors, hits and misses, each under its command") {
   CountedTalk talk;
   talk.say({"SET", "a", "1"});
   talk.say({"GET", "a"});
-  CHECK(talk.last_command == CountedTalk::number_of("GET"));
   talk.say({"GET", "absent"});
   talk.say({"GET"});
   CHECK(talk.of("SET").requests == 1);
@@ -86,6 +83,48 @@ TEST_CASE("command counts: a key whose request fails makes its command fail, onc
   talk.say({"MGET", "bad", "worse"});
   CHECK(talk.of("MGET").requests == 1);
   CHECK(talk.of("MGET").errors == 1);
+}
+
+TEST_CASE("command counts: every command on data is a read or a write") {
+  CountedTalk talk;
+  talk.say({"HSET", "h", "field", "v"});
+  talk.say({"LPUSH", "l", "job"});
+  talk.say({"BRPOP", "l", "1"});
+  talk.say({"EVAL", "return 1", "0"});
+  talk.say({"PUBLISH", "channel", "news"});
+  talk.say({"MSET", "a", "1", "b", "2"});
+  talk.say({"MULTI"});
+  talk.say({"INCR", "a"});
+  talk.say({"EXEC"});
+  talk.say({"HGET", "h", "field"});
+  talk.say({"SCAN", "0"});
+  // A monitor does not see itself.
+  talk.say({"INFO"});
+  talk.say({"TORC.STATUS"});
+  talk.say({"NONSENSE"});
+  const CommandTotals totals = totals_of(talk.counts);
+  CHECK(totals.writes.requests == 7);
+  CHECK(totals.reads.requests == 2);
+  CHECK(totals.all.requests == 14);
+}
+
+TEST_CASE("command counts: an error counts by its code, whatever has given it") {
+  CountedTalk talk;
+  talk.node.broken["late"] = {node::ErrorReply::kTimeout, "outcome unknown"};
+  talk.node.broken["away"] = {node::ErrorReply::kUnavailable, "no quorum"};
+  talk.say({"LPUSH", "late", "job"});
+  talk.say({"HSET", "away", "field", "v"});
+  talk.say({"GET"});
+  SUBCASE("at one moment") {}
+  SUBCASE("key by key") {
+    talk.node.refuse_transactions();
+  }
+  talk.say({"MGET", "a", "away"});
+  talk.counts.front().add("-LOADING this daemon is starting\r\n", {});
+  const CommandCount all = totals_of(talk.counts).all;
+  CHECK(all.errors == 5);
+  CHECK(all.unavailable == 3);
+  CHECK(all.timeouts == 1);
 }
 
 }  // namespace

@@ -1,12 +1,14 @@
-// What a session adds to the slow log.
+// What a session adds to the slow log, and the durations that it counts.
 #include "daemon/resp/command_timer.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
+#include "daemon/resp/command_counts.h"
 #include "tests/daemon/resp/fixture.h"
 
 namespace torc::resp::command_timer_test {
@@ -80,6 +82,63 @@ TEST_CASE("slow log: no password is in it") {
   talk.say(secrets + "MULTI\r\n" + secrets + "DISCARD\r\n");
   REQUIRE(log.added.size() == 1);
   CHECK(log.added[0].words == Words{"DISCARD"});
+}
+
+struct TimedTalk {
+  FakeSlowLog log;
+  CommandCounts counts{};
+  FakeNode node;
+  Budget budget;
+  Session session{{.id = 5, .remote = "", .local = "", .version = "", .slow_log = &log},
+                  {},
+                  node,
+                  budget,
+                  &counts};
+
+  // Each batch takes so long.
+  void say(std::string_view commands, uint64_t batch_us) {
+    session.on_bytes(commands);
+    while (!node.running.empty()) {
+      log.now += batch_us;
+      for (size_t left = node.running.size(); left > 0; --left) {
+        FakeNode::Running running = node.take(0);
+        session.on_reply(running.id, std::move(running.reply).value());
+      }
+      if (session.wants_bytes()) session.resume();
+    }
+  }
+  node::Latency writes() const { return totals_of(counts).writes.latency; }
+};
+
+TEST_CASE("durations: each command of a batch has waited for it, and for no earlier one") {
+  TimedTalk talk;
+  talk.log.now = 1'000'000;
+  talk.say("HSET h f v\r\nLPUSH l a\r\nSET k v\r\nSCAN 0\r\nPUBLISH c m\r\n", 700);
+  CHECK(talk.writes().to_string() == "700=4");
+  CHECK(totals_of(talk.counts).reads.latency.to_string() == "700=1");
+}
+
+TEST_CASE("durations: a transaction is one write") {
+  TimedTalk talk;
+  talk.say("MULTI\r\nINCR a\r\nINCR b\r\nEXEC\r\n", 700);
+  CHECK(talk.writes().to_string() == "700=1");
+}
+
+TEST_CASE("durations: a wait for an element is none, also for the commands behind it") {
+  TimedTalk talk;
+  talk.session.on_bytes("BRPOP l 0\r\nINCR n\r\n");
+  talk.log.now += 60'000'000;
+  talk.say("", 700);
+  CHECK(totals_of(talk.counts).writes.requests == 2);
+  CHECK(talk.writes().to_string() == "700=1");
+}
+
+TEST_CASE("durations: a command whose client gives up has taken until then") {
+  TimedTalk talk;
+  talk.session.on_bytes("LPUSH l a\r\n");
+  talk.log.now += 2'000'000;
+  talk.session.take_leftovers();
+  CHECK(talk.writes().to_string() == "2000000=1");
 }
 
 }  // namespace

@@ -75,7 +75,7 @@ TEST_CASE("metrics: every family is torc's own, has its help, and tells the snap
   const auto* get = resp::find_command("GET");
   const size_t number = static_cast<size_t>(get - resp::commands().data()) + 1;
   snapshot.clients.by_command[number] = {.requests = 9, .errors = 1, .hits = 5, .misses = 3};
-  snapshot.clients.latencies[number].add(60, 8);
+  snapshot.clients.by_command[number].latency.add(60, 8);
   snapshot.version = "1.2";
   const std::string text = metrics_text(snapshot, {.resident_bytes = 4096});
   for (const char* line :
@@ -87,6 +87,7 @@ TEST_CASE("metrics: every family is torc's own, has its help, and tells the snap
         "\ntorc_command_hits_total{command=\"get\"} 5\n",
         "\ntorc_command_misses_total{command=\"get\"} 3\n",
         "\ntorc_command_duration_seconds_count{command=\"get\"} 8\n",
+        "\ntorc_request_duration_seconds_count{kind=\"read\"} 8\n", "\ntorc_gets_total 9\n",
         "\ntorc_build_info{version=\"1.2\"} 1\n", "\nprocess_resident_memory_bytes 4096\n"}) {
     CAPTURE(line);
     CHECK(text.find(line) != std::string::npos);
