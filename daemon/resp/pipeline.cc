@@ -55,7 +55,7 @@ bool Pipeline::has_room_for_part() const {
 void Pipeline::add_text(std::string_view text) {
   if (is_broken()) return;
   if (empty()) {
-    count(command_, text.starts_with('-'));
+    count(command_, text);
     output_.append(text);
   } else {
     push(Rendering::kText, Protocol::kResp2).content = std::string(text);
@@ -148,6 +148,7 @@ void Pipeline::start() {
   if (running_ > 0 || empty() || entry(head_).state != State::kReady) return;
   if (is_broken()) return give_up();
   if (std::exchange(waits_for_client_, !may_start(head_))) timer_.restart();
+  timer_.on_batch();
   is_blocked_ = entry(head_).sort == Sort::kBlocking;
   batch_.clear();
   for (uint32_t sequence = head_, until = end_of_batch(); sequence != until; ++sequence) {
@@ -374,6 +375,8 @@ void Pipeline::give_up() {
 }
 
 void Pipeline::leave_to(Leftovers& leftovers) {
+  // Else a stall would not show where clients reset their connections at a timeout.
+  if (running_ > 0 && !empty() && !is_broken()) count(entry(head_).command, {});
   leftovers.running = is_blocked_ ? 0 : running_;
   running_ = 0;
   bool is_running = false;  // it, or an earlier part of its command

@@ -46,10 +46,6 @@ class Pipeline {
     command_ = command;
     arguments_ = static_cast<uint32_t>(arguments);
   }
-  // REQUIRES: the request is submitted or running.
-  CommandNumber command_of(node::RequestId id) const {
-    return ring_[static_cast<uint32_t>(id) & (ring_.size() - 1)].command;
-  }
 
   // A command that is answered already.
   void add_text(std::string_view text);
@@ -180,7 +176,7 @@ class Pipeline {
   void write_part(const Entry& front, node::Reply& reply);
   void write_question(const Entry& front, node::Reply& reply);
   // Once for each command, in their order.
-  void count(CommandNumber command, bool failed);
+  void count(CommandNumber command, std::string_view answer);
   void count_key(CommandNumber command, const node::Reply& reply);
   void check_output();
   void overflow();

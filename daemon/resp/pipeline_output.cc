@@ -89,13 +89,13 @@ void Pipeline::overflow() {
 void Pipeline::write(Entry& front) {
   if (const auto* text = std::get_if<std::string>(&front.content)) {
     waiting_bytes_ -= text->size();
-    if (!text->empty()) count(front.command, text->starts_with('-'));
+    if (!text->empty()) count(front.command, *text);
     output_.append(*text);
     return;
   }
   if (is_end(front.rendering)) {
     --ends_;
-    count(front.command, gather_.failed());
+    count(front.command, gather_.error());
     return gather_.finish(front.rendering, output_, front.protocol);
   }
   auto& reply = std::get<node::Reply>(front.content);
@@ -116,7 +116,7 @@ void Pipeline::write(Entry& front) {
     render(front.rendering, reply, ReplyWriter(output_, front.protocol));
   }
   // Errors such as WRONGTYPE arise only here, from a reply that is none.
-  count(front.command, std::string_view(output_).substr(begin).starts_with('-'));
+  count(front.command, std::string_view(output_).substr(begin));
 }
 
 void Pipeline::write_question(const Entry& front, node::Reply& reply) {
@@ -133,15 +133,12 @@ void Pipeline::write_part(const Entry& front, node::Reply& reply) {
   if (more > 0 && gathered > pause_bytes() && !is_failure(reply))
     gather_.stream(front.arguments, output_, front.protocol);
   gather_.take(front.rendering, reply, output_, front.protocol);
-  if (is_broken()) count(front.command, true);
+  if (is_broken()) count(front.command, gather_.error());
 }
 
-void Pipeline::count(CommandNumber command, bool failed) {
-  timer_.on_answer();
-  if (counts_ == nullptr) return;
-  CommandCount& counted = (*counts_)[command];
-  ++counted.requests;
-  counted.errors += failed ? 1 : 0;
+void Pipeline::count(CommandNumber command, std::string_view answer) {
+  const std::optional<uint64_t> duration_us = timer_.on_answer();
+  if (counts_ != nullptr) (*counts_)[command].add(answer, duration_us);
 }
 
 void Pipeline::count_key(CommandNumber command, const node::Reply& reply) {

@@ -92,6 +92,7 @@ class Gather {
   void finish(Rendering end, std::string& out, Protocol protocol);
 
   bool failed() const { return !error_.empty(); }
+  std::string_view error() const { return error_; }
   bool is_streaming() const { return keys_ != 0; }
   size_t bytes() const { return values_.size(); }
 

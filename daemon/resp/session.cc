@@ -38,13 +38,13 @@ bool waits_for_earlier(const Arguments& arguments, const Connection& connection)
   return command != nullptr && command->needs_no_user();
 }
 
-// A login has a password, and what is refused or queued may have one, like ACL SETUSER.
-bool may_be_in_slow_log(const Action& action, const Connection& connection) {
-  if (action.kind == Action::Kind::kRequest &&
-      node::is_one_of<node::BlockingRequest>(action.request))
-    return false;
-  return !is_error(action) && !connection.transaction.is_open &&
-         !commands()[action.command - 1].needs_no_user();
+CommandTimer::Timing timing_of(const Action& action, const Connection& connection) {
+  const bool blocks = action.kind == Action::Kind::kRequest &&
+                      node::is_one_of<node::BlockingRequest>(action.request);
+  if (blocks || connection.transaction.is_open) return CommandTimer::Timing::kNone;
+  // A login has a password, and what is refused may have one, like ACL SETUSER.
+  const bool is_secret = is_error(action) || commands()[action.command - 1].needs_no_user();
+  return is_secret ? CommandTimer::Timing::kCounted : CommandTimer::Timing::kLogged;
 }
 
 // An assignment would leave its strings their memory.
@@ -185,7 +185,6 @@ class Session::Impl {
   void on_output_freed(size_t held_bytes) { pipeline_.on_output_freed(held_bytes); }
   const MessageQueue& messages() const { return pipeline_.messages(); }
   std::string take_message_slice() { return pipeline_.take_message_slice(); }
-  CommandNumber command_of(node::RequestId id) const { return pipeline_.command_of(id); }
 
   bool wants_bytes() const {
     if (stopped() || logging_in_ || step_ || permit_.is_waiting()) return false;
@@ -333,7 +332,7 @@ class Session::Impl {
     interpret(arguments, connection_, action_);
     if (connection_.info.needs_user) choose_limits();  // RESET ends a login
     pipeline_.begin(action_.command, arguments.size() - 1);
-    timer_.on_command(arguments, may_be_in_slow_log(action_, connection_));
+    timer_.on_command(arguments, timing_of(action_, connection_));
     if (action_.is_audited ||
         (action_.kind == Action::Kind::kRequest && is_audited(action_.request)))
       env_.on_audited(audited_words(arguments));
@@ -487,10 +486,6 @@ std::string Session::take_message_slice() {
 
 size_t Session::message_bytes() const {
   return impl_->messages().bytes();
-}
-
-CommandNumber Session::command_of(node::RequestId id) const {
-  return impl_->command_of(id);
 }
 
 bool Session::wants_bytes() const {

@@ -130,8 +130,6 @@ class Session {
   std::string take_message_slice();
   // Of the messages that wait, most of which it shares with other subscribers.
   size_t message_bytes() const;
-  // Of a request that is submitted or running.
-  CommandNumber command_of(node::RequestId id) const;
   // False while the pipeline or the output is full: stop reading from the socket. When it turns
   // true again (after on_reply, or after output was taken), call resume() to go on with bytes
   // already received.
