@@ -209,16 +209,21 @@ void EventLoop::describe_clients(node::InfoRequest& info) const {
   const ClientStats stats = clients_->stats();
   info.clients_connected = stats.connected;
   info.clients_accepted = stats.accepted;
-  info.commands = stats.commands;
-  info.read_latencies = stats.reads.to_string();
-  info.write_latencies = stats.writes.to_string();
+  const resp::CommandTotals totals = resp::totals_of(stats.by_command);
+  info.commands = totals.all.requests;
+  info.reads = totals.reads.requests;
+  info.writes = totals.writes.requests;
+  info.unavailable = totals.all.unavailable;
+  info.timeouts = totals.all.timeouts;
+  info.hits = totals.all.hits;
+  info.misses = totals.all.misses;
+  info.read_latencies = totals.reads.latency.to_string();
+  info.write_latencies = totals.writes.latency.to_string();
   for (size_t number = 1; number <= resp::commands().size(); ++number) {
     const resp::CommandCount& count = stats.by_command.at(number);
-    info.hits += count.hits;
-    info.misses += count.misses;
     if (count.requests == 0) continue;
     info.by_command.push_back({resp::lower_case(resp::commands()[number - 1].name), count.requests,
-                               count.errors, stats.latencies.at(number).sum_us()});
+                               count.errors, count.latency.sum_us()});
   }
   size_t resident = 0;
   if (uv_resident_set_memory(&resident) == 0) info.memory_bytes = resident;

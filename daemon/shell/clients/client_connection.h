@@ -75,7 +75,6 @@ class ClientConnection : private resp::SessionEnv {
   const resp::Connection& settings() const { return session_.connection(); }
   const resp::UserPtr& user() const { return session_.user(); }
   bool set_user(resp::UserPtr user) { return session_.set_user(std::move(user)); }
-  resp::CommandNumber command_of(node::RequestId id) const { return session_.command_of(id); }
   // Runs so many of the commands that have waited, and writes. False: the connection has ended and
   // must be destroyed.
   bool flush(size_t commands_max);

@@ -16,12 +16,6 @@
 namespace torc::shell {
 namespace {
 
-// Whatever the rhythm of a client's commands, and however few each connection sends. Fibonacci
-// hashing (Knuth, TAOCP vol. 3, 6.4).
-constexpr bool is_one_in(uint64_t count, node::RequestId id) {
-  return (id + node::connection_of(id)) * 0x9e3779b97f4a7c15 <= UINT64_MAX / count;
-}
-
 constexpr uint64_t kSweepMs = 250;
 constexpr unsigned kUnsentBytesMax = 256 * 1024;  // one slice of a SocketWriter
 constexpr std::string_view kTooMany = "-ERR max number of clients reached\r\n";
@@ -115,43 +109,12 @@ void ClientServer::on_client_refused(const std::string& remote, std::string_view
   if (++refusals_ <= kRefusalsLogged) spdlog::warn("refused {}: {}", client_at(remote), why);
 }
 
-uint64_t ClientServer::timing_weight(node::RequestId id) {
-  const uint64_t second = uv_now(loop_) / 1000;
-  if (std::exchange(timed_second_, second) != second) timed_in_second_ = 0;
-  if (++timed_in_second_ <= kTimedFirst) return 1;
-  return is_one_in(kTimedEvery, id) ? kTimedEvery : 0;
-}
-
 void ClientServer::on_client_command(node::RequestId id, node::Request&& request) {
-  const auto* const get = std::get_if<node::GetRequest>(&request);
-  const auto* const put = std::get_if<node::PutRequest>(&request);
-  if (const node::Chain* const chain = node::chain_of(request); !chain || !chain->is_counted)
-    stats_.commands += get != nullptr ? get->commands : put != nullptr ? put->commands : 1;
-  const bool is_of_keys = get != nullptr || put != nullptr ||
-                          node::is_one_of<node::AtomicRequest, node::TransactionRequest>(request);
-  if (const uint64_t weight = is_of_keys ? timing_weight(id) : 0; weight != 0) {
-    first_running_ += weight == 1 ? 1 : 0;
-    const auto& connection = *connections_.at(node::connection_of(id));
-    timed_.emplace(id, Timed{get != nullptr   ? &stats_.reads
-                             : put != nullptr ? &stats_.writes
-                                              : nullptr,
-                             connection.command_of(id), uv_hrtime(), weight});
-  }
   sink_.on_command(id, std::move(request));
 }
 
 void ClientServer::on_reply(node::RequestId id, node::Reply&& reply) {
   const bool is_message = std::holds_alternative<node::MessageReply>(reply);
-  if ((first_running_ > 0 || is_one_in(kTimedEvery, id)) && !is_message) {
-    const auto timed = timed_.extract(id);
-    const uint64_t weight = timed.empty() ? 0 : timed.mapped().weight;
-    first_running_ -= weight == 1 ? 1 : 0;
-    if (!timed.empty() && node::is_final(reply)) {
-      const uint64_t us = (uv_hrtime() - timed.mapped().since_ns) / 1000;
-      if (timed.mapped().latency != nullptr) timed.mapped().latency->add(us, weight);
-      stats_.latencies.at(timed.mapped().command).add(us, weight);
-    }
-  }
   const auto at = connections_.find(node::connection_of(id));
   if (at != connections_.end()) return at->second->on_reply(id, std::move(reply));
   if (!is_message) on_reply_to_closed(node::connection_of(id));
@@ -337,18 +300,9 @@ void ClientStats::add(const ClientStats& other) {
   cut_off += other.cut_off;
   strangers += other.strangers;
   wrong_passwords += other.wrong_passwords;
-  commands += other.commands;
   connected += other.connected;
   held_bytes += other.held_bytes;
-  reads.add(other.reads);
-  writes.add(other.writes);
-  for (size_t i = 0; i < by_command.size(); ++i) {
-    by_command[i].requests += other.by_command[i].requests;
-    by_command[i].errors += other.by_command[i].errors;
-    by_command[i].hits += other.by_command[i].hits;
-    by_command[i].misses += other.by_command[i].misses;
-    latencies[i].add(other.latencies[i]);
-  }
+  for (size_t i = 0; i < by_command.size(); ++i) by_command[i].add(other.by_command[i]);
 }
 
 // ---- How a ClientServer has passwords checked, and ends the clients that do not log in.

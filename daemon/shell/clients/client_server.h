@@ -5,7 +5,6 @@
 
 #include <uv.h>
 
-#include <array>
 #include <atomic>
 #include <cstdint>
 #include <map>
@@ -18,7 +17,6 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/latency.h"
 #include "daemon/node/base/request.h"
 #include "daemon/shell/clients/accounts.h"
 #include "daemon/shell/clients/client_connection.h"
@@ -59,13 +57,9 @@ struct ClientStats {
   uint64_t cut_off = 0;    // closed because of the memory that they held
   uint64_t strangers = 0;  // closed because they did not log in
   uint64_t wrong_passwords = 0;
-  uint64_t commands = 0;    // requests handed to the node
   uint64_t connected = 0;   // now
   uint64_t held_bytes = 0;  // now
-  node::Latency reads{};    // of GET and the like, one key each
-  node::Latency writes{};
   resp::CommandCounts by_command{};
-  std::array<node::Latency, resp::kCommandNumbers> latencies{};  // likewise, of keys
 
   void add(const ClientStats& other);
 };
@@ -152,22 +146,6 @@ class ClientServer : private ClientConnection::Owner {
   void on_reply_to_closed(uint32_t id);
   void end_hung_up();
 
-  // The first requests of each second are all timed, so that a quiet daemon has figures. Of the
-  // rest, one in so many is, and counts for all of them.
-  static constexpr uint64_t kTimedFirst = 16;
-  static constexpr uint64_t kTimedEvery = 8;
-  struct Timed {
-    node::Latency* latency;  // of all reads, or writes; null for an atomic command
-    resp::CommandNumber command;
-    uint64_t since_ns;
-    uint64_t weight;
-  };
-  // For how many requests this one is timed; 0: it is not.
-  uint64_t timing_weight(node::RequestId id);
-  uint64_t timed_second_ = 0;  // of the loop's time
-  uint64_t timed_in_second_ = 0;
-  uint64_t first_running_ = 0;  // those in timed_ of weight 1
-
   // Clients that have hung up may take one in so many of the places for clients.
   static constexpr size_t kHungUpShare = 8;
   // Beyond this each client is read from once in a turn of the loop, so that large uploads neither
@@ -199,7 +177,6 @@ class ClientServer : private ClientConnection::Owner {
   std::optional<uint64_t> began_ns_;  // the reads of this turn, or its flush()
   uint32_t last_id_;
   uint64_t users_read_ = 0;  // the state of the users' file that the clients' users are of
-  std::unordered_map<node::RequestId, Timed> timed_;   // running
   std::set<std::pair<uint64_t, uint32_t>> strangers_;  // since when, and their ids
   std::unique_ptr<LoginQueue::Desk> logins_;
   uint64_t refusals_second_ = 0;  // of the loop's time

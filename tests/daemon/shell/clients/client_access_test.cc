@@ -140,7 +140,7 @@ TEST_CASE("client access: plain bytes are told what is spoken here, and end") {
   Client garbage(daemon);
   garbage.write("\x16" + std::string(5000, 'x'));
   REQUIRE(daemon.run_until([&] { return garbage.closed; }));
-  CHECK(daemon.server->stats().commands == 0);
+  CHECK(daemon.requests == 0);
 }
 
 TEST_CASE("client access: TLS 1.2 is spoken, 1.1 is not") {

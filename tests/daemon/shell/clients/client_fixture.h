@@ -50,6 +50,7 @@ class Daemon : public CommandSink {
   }
 
   void on_command(node::RequestId id, node::Request&& request) override {
+    ++requests;
     if (on_each_command) on_each_command();
     const node::Chain* const chain = node::chain_of(request);
     const bool has_next = chain != nullptr && chain->has_next;
@@ -116,6 +117,7 @@ class Daemon : public CommandSink {
   size_t waiting() const { return answers_.size(); }
 
   bool answering = true;
+  size_t requests = 0;  // that have reached the node
   std::function<void()> on_each_command;
   std::unique_ptr<ClientPool> server;
   Address address;

@@ -54,7 +54,7 @@ TEST_CASE("client access: a password is checked beside the loop, and others go o
   REQUIRE(daemon.run_until([&] { return stranger.received.size() >= refusals.size(); }));
   CHECK(stranger.received == refusals);
   CHECK(daemon.server->stats().wrong_passwords == 1);
-  CHECK(daemon.server->stats().commands == 1);
+  CHECK(daemon.requests == 1);
 }
 
 TEST_CASE("client access: a client that has sent its last byte still hears about its password") {

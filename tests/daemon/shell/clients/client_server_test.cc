@@ -140,7 +140,7 @@ TEST_CASE("client server: answers larger than the socket's buffer arrive whole")
   client.received.clear();
   client.stop_reading();
   client.write("GET big\r\nGET big\r\nGET big\r\nPING\r\n");
-  REQUIRE(daemon.run_until([&] { return daemon.server->stats().commands >= 2; }));
+  REQUIRE(daemon.run_until([&] { return daemon.requests >= 2; }));
   client.read();
   const std::string all = bulk(value) + bulk(value) + bulk(value) + "+PONG\r\n";
   REQUIRE(daemon.run_until([&] { return client.received.size() >= all.size(); }));
@@ -268,7 +268,7 @@ TEST_CASE("client server: a client that leaves answers unread for long is cut of
   REQUIRE(daemon.run_until([&] { return client.received == "+OK\r\n"; }));
   client.stop_reading();
   client.write("GET big\r\n");
-  REQUIRE(daemon.run_until([&] { return daemon.server->stats().commands >= 2; }));
+  REQUIRE(daemon.run_until([&] { return daemon.requests >= 2; }));
   CHECK(daemon.run_until([&] { return daemon.server->stats().connected == 0; }));
 }
 
