@@ -292,13 +292,10 @@ void Node::Impl::count(Request& request) {
   if (chain == nullptr || std::exchange(chain->is_counted, true)) return;
   const Instant now = runtime_.now.at;
   if (const auto* get = std::get_if<GetRequest>(&request)) {
-    runtime_.metrics.gets += get->commands;
     hot_keys_.note(get->key, get->commands, now);
   } else if (const auto* put = std::get_if<PutRequest>(&request)) {
-    runtime_.metrics.puts += put->commands;
     hot_keys_.note(put->key, put->commands, now);
   } else if (const auto* causal = std::get_if<CausalPutRequest>(&request)) {
-    ++runtime_.metrics.puts;
     hot_keys_.note(causal->key, 1, now);
   } else if (const auto* atomic = std::get_if<AtomicRequest>(&request)) {
     hot_keys_.note(atomic->key, 1, now);

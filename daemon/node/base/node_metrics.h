@@ -33,10 +33,6 @@ struct NodeMetrics {
   uint64_t copied_bytes = 0;       // stored here as the data of partitions that moved
   uint64_t served_bytes = 0;       // sent to members that copied from here
   uint64_t copy_rate = 0;          // bytes/s at present
-  uint64_t gets = 0;
-  uint64_t puts = 0;
-  uint64_t unavailable = 0;
-  uint64_t timeouts = 0;
   uint64_t stale_retries = 0;
   uint64_t read_repairs = 0;
   uint64_t hints = 0;  // writes kept for members that missed them

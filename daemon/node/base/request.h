@@ -73,7 +73,7 @@ inline bool takes(ValueKind wanted, bool is_causal) {
 // be answered by a ReturnedReply; then all behind it are.
 struct Chain {
   bool has_next = false;    // another one follows at once
-  bool is_counted = false;  // it was returned, and the metrics have it already
+  bool is_counted = false;  // it was returned, and the hot keys have it already
 };
 
 // Of a causal key, the answer is a CausalReply.
@@ -308,6 +308,10 @@ struct InfoRequest {                    // INFO
   uint64_t clients_connected = 0;
   uint64_t clients_accepted = 0;
   uint64_t commands = 0;
+  uint64_t reads = 0;
+  uint64_t writes = 0;
+  uint64_t unavailable = 0;
+  uint64_t timeouts = 0;
   uint64_t memory_bytes = 0;
   std::string read_latencies{};  // Latency::to_string()
   std::string write_latencies{};

@@ -84,15 +84,8 @@ void Runtime::answer(RequestId id, Reply reply, Instant deadline, bool is_strict
         (error->code == ErrorReply::kTimeout || error->code == ErrorReply::kUnavailable);
     outcomes.has_timeout |= is_out_of_time;
     outcomes.has_quorum_timeout |= is_out_of_time && !is_strict;
-    if (connection_of(id) != kInnerConnection) count_error(reply);
   }
   this->reply(id, std::move(reply));
-}
-
-void Runtime::count_error(const Reply& reply) {
-  const auto* const error = std::get_if<ErrorReply>(&reply);
-  metrics.unavailable += error != nullptr && error->code == ErrorReply::kUnavailable;
-  metrics.timeouts += error != nullptr && error->code == ErrorReply::kTimeout;
 }
 
 void Runtime::warn_of_client(std::string_view text) {

@@ -115,8 +115,6 @@ class Runtime {
   // only near the request's `deadline`: a race of clients can give one at once. `is_strict`: the
   // request needs more than a majority of the owners.
   void answer(RequestId id, Reply reply, Instant deadline = kNever, bool is_strict = false);
-  // Counts the reply in the metrics, if it is an error.
-  void count_error(const Reply& reply);
   // Logs a warning that any client can cause: one a second, so that other warnings keep their room.
   void warn_of_client(std::string_view text);
 

@@ -283,7 +283,6 @@ Scanner::Next Scanner::finish(Call& call, Reply reply) {
   found_bytes_ -= call.found_bytes;
   if (call.cursor > call.begin && call.wanted == ValueKind::kAny && !call.type)
     spacing_[call.database] = (call.cursor - call.begin) / std::max(call.looked_at, 1u);
-  runtime_.count_error(reply);
   if (auto* const found = std::get_if<ScanReply>(&reply);
       found != nullptr && !call.locked.empty()) {
     answer_with_locked(runtime_, call.client, std::move(*found), call.locked, call.type);

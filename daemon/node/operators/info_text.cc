@@ -102,10 +102,10 @@ std::string info_text(const Runtime& runtime, const ClusterState& cluster, const
   out.field("keyspace_misses", request.misses);
   out.field("expired_keys", metrics.expired_records);
   out.field("evicted_keys", 0);
-  out.field("torc_gets", metrics.gets);
-  out.field("torc_puts", metrics.puts);
-  out.field("torc_unavailable", metrics.unavailable);
-  out.field("torc_timeouts", metrics.timeouts);
+  out.field("torc_gets", request.reads);
+  out.field("torc_puts", request.writes);
+  out.field("torc_unavailable", request.unavailable);
+  out.field("torc_timeouts", request.timeouts);
   out.field("torc_stale_retries", metrics.stale_retries);
   out.field("torc_read_repairs", metrics.read_repairs);
   out.field("torc_replica_merges", metrics.replica_merges);

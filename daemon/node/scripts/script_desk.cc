@@ -161,7 +161,6 @@ InnerRequests::Then ScriptDesk::publishing_for(RequestId id) {
       }
       done->outcome.clear_publications();
     }
-    runtime_.count_error(reply);
     runtime_.reply(id, std::move(reply));
   };
 }
