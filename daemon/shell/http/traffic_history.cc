@@ -10,7 +10,8 @@ namespace {
 
 using nlohmann::ordered_json;
 
-constexpr uint64_t kQuietRequestsMax = 10;  // in a step
+// In a step. Any more have a rate of their own, which idle steps before them would only lower.
+constexpr uint64_t kQuietRequestsMax = 1;
 constexpr auto kQuietStepsMax = std::chrono::minutes(1) / TrafficHistory::kStep;
 
 struct TrafficKind {
@@ -42,17 +43,26 @@ void add_figures(ordered_json& json, const std::string& kind, uint64_t count,
 }  // namespace
 
 void TrafficHistory::add(Time now, const Traffic& traffic) {
-  if (began_ == Time{}) began_ = now;
-  if (now - began_ < kStep) return;
-  steps_.push_back({std::chrono::duration<double>(now - began_).count(),
-                    {.reads = traffic.reads - last_.reads,
-                     .writes = traffic.writes - last_.writes,
-                     .errors = traffic.errors - last_.errors,
-                     .read_latency = traffic.read_latency.since(last_.read_latency),
-                     .write_latency = traffic.write_latency.since(last_.write_latency)}});
+  if (began_ == Time{}) {
+    began_ = now;
+    due_ = now + kStep;
+  }
+  while (now >= due_ + kStep) end_step(due_);
+  latest_ = traffic;
+  if (now >= due_) end_step(now);
+}
+
+void TrafficHistory::end_step(Time at) {
+  steps_.push_back({std::chrono::duration<double>(at - began_).count(),
+                    {.reads = latest_.reads - last_.reads,
+                     .writes = latest_.writes - last_.writes,
+                     .errors = latest_.errors - last_.errors,
+                     .read_latency = latest_.read_latency.since(last_.read_latency),
+                     .write_latency = latest_.write_latency.since(last_.write_latency)}});
   if (steps_.size() > kStepsMax) steps_.pop_front();
-  began_ = now;
-  last_ = traffic;
+  began_ = at;
+  due_ += kStep;
+  last_ = latest_;
 }
 
 std::string TrafficHistory::to_json() const {

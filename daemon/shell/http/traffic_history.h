@@ -27,12 +27,13 @@ class TrafficHistory {
   static constexpr std::chrono::seconds kStep{5};
   static constexpr size_t kStepsMax = 180;
 
-  // To be called at least once in each step.
+  // To be called several times in each step. Steps without a call are empty: the daemon has
+  // stalled.
   void add(Time now, const Traffic& traffic);
   // {"step_s", "steps": [{"reads_per_s", ..., "read_p50_ms", ...}, ...], "now", "errors"}. The
   // oldest step is first; a duration is null where none was measured. "now" is like the last step,
-  // but a quiet one is averaged with the quiet ones before it, for up to a minute. "errors" counts
-  // those of all steps.
+  // but one with at most one request is averaged with such steps before it, for up to a minute.
+  // "errors" counts those of all steps.
   std::string to_json() const;
 
  private:
@@ -41,9 +42,14 @@ class TrafficHistory {
     Traffic traffic;  // of this step alone
   };
 
+  // Ends the present step with `latest_`.
+  void end_step(Time at);
+
   std::deque<Step> steps_;
   Traffic last_;  // when the present step began
+  Traffic latest_;
   Time began_{};
+  Time due_{};  // its end; these are kStep apart, however late the calls are
 };
 
 }  // namespace torc::shell

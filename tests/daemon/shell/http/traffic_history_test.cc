@@ -69,4 +69,36 @@ TEST_CASE("traffic history: rare requests have a rate and a duration, and a load
   CHECK(step(0)["errors"] == 1);
 }
 
+// A daemon that reports each second.
+struct Reports {
+  TrafficHistory history;
+  TrafficHistory::Time now{1h};
+  Traffic traffic;
+
+  Reports() { history.add(now, traffic); }
+  nlohmann::json run(int seconds, uint64_t writes_per_s) {
+    for (int i = 0; i < seconds; ++i) {
+      traffic.writes += writes_per_s;
+      history.add(now += 1s, traffic);
+    }
+    return nlohmann::json::parse(history.to_json());
+  }
+};
+
+TEST_CASE("traffic history: one write a second shows as that from its first step") {
+  Reports reports;
+  reports.run(60, 0);
+  for (int step = 0; step < 15; ++step) CHECK(reports.run(5, 1)["now"]["writes_per_s"] == 1);
+}
+
+TEST_CASE("traffic history: a stall has as many steps as it lasts") {
+  Reports reports;
+  reports.run(10, 100);
+  reports.now += 60s;
+  const nlohmann::json steps = reports.run(10, 100)["steps"];
+  REQUIRE(steps.size() == 16);
+  for (size_t i = 0; i < steps.size(); ++i)
+    CHECK(steps[i]["writes_per_s"] == (i < 2 || i >= 14 ? 100 : 0));
+}
+
 }  // namespace torc::shell::traffic_history_test
