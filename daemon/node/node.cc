@@ -57,6 +57,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message, Permit permit) {
 
 void Node::Impl::on_heard(const pb::Envelope& message, bool tells_health) {
   const NodeId from{message.from()};
+  service_.on_heard();
   if (tells_health) stalls_.on_heard(message);
   if (tells_health && service_.on_doubt(from, is_in_doubt(message))) repairer_.on_doubt_changed();
   // A message from a member that counts as dead: contact it, so that gossip marks it alive.

@@ -146,7 +146,7 @@ TEST_CASE("sentinel: a daemon that is cut off names none, and moves no client of
       story.subscribe(1, c);
     }
     story.isolate(0);
-    CHECK(story.run_until([&] { return !story.hinted.empty(); }, seconds(10)));
+    CHECK(story.run_until([&] { return !story.hinted.empty(); }, milliseconds(3100)));
     story.run_for(seconds(60));
     CHECK(story.named(0, 1) == kNone);
     for (const auto& [subscriber, hints] : story.hinted) {

@@ -65,6 +65,7 @@ void ServiceWatch::look_now() {
   const std::set<NodeId> dead = probably_dead(cluster_);
   Instant again_at = kNever;
   const auto runs = [&](NodeId member) {
+    if (silent_ticks_ >= kSilentTicks && member != cluster_.self) return false;
     if (!cluster_.is_live(member) || health_.without_streams.contains(member)) return false;
     if (!dead.contains(member)) return true;
     const Instant refuted_by = cluster_.heard_of(member)->since + kRefutation;
@@ -234,6 +235,7 @@ void ServiceWatch::on_deadline(uint64_t cookie) {
     again_ = 0;
     return look();
   }
+  ++silent_ticks_;
   look();
   show_returned();
   show_heirs();

@@ -7,6 +7,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/disk_state.h"
@@ -23,6 +24,10 @@ class ServiceWatch final : public Part {
   static constexpr Duration kPatience = std::chrono::seconds(5);
   // A suspect that runs has said so by then. A member that hears nobody accuses all others.
   static constexpr Duration kRefutation = std::chrono::milliseconds(600);
+  // A member that has heard nobody at so many ticks in a row counts all others as down. Gossip
+  // takes over 10 s to, since it then doubts itself, and clients would stay for as long. Ticks,
+  // unlike the time, do not pass while this daemon is paused.
+  static constexpr uint32_t kSilentTicks = 3;
   // Without a further call. Members call a dead one at least so often.
   static constexpr Duration kForeignMax = std::chrono::minutes(2);
   static constexpr Duration kStartMax = std::chrono::minutes(1);  // see is_misplaced()
@@ -46,6 +51,10 @@ class ServiceWatch final : public Part {
   // The view, or who lives, has changed. In a large cluster, looks that follow each other closely
   // become one.
   void look();
+  // Of any other member.
+  void on_heard() {
+    if (std::exchange(silent_ticks_, 0) >= kSilentTicks) look();
+  }
   // What another member refuses, as in Refusals; `partitions` are PartitionSet::bytes().
   void on_gossip(const pb::Envelope& message);
   void on_damage(NodeId member, const std::string& partitions);
@@ -87,6 +96,7 @@ class ServiceWatch final : public Part {
   Instant doubted_at_;                   // when the last of them became doubtful
   Deadlines::Handle again_ = 0;          // until a suspect counts as down, or `rests_until_`
   Instant rests_until_{};
+  uint32_t silent_ticks_ = 0;
   std::optional<Instant> missing_since_;
   Instant foreign_at_;  // the last call of another cluster
   Instant started_at_;
