@@ -1,9 +1,10 @@
-// Daemons that get SIGTERM while clients count.
+// Daemons that get SIGTERM, or end otherwise as planned, while clients count or take jobs.
 #include <algorithm>
 #include <string>
 #include <vector>
 
 #include "daemon/node/operators/drain.h"
+#include "tests/scenarios/move_story.h"
 #include "tests/scenarios/step_requests.h"
 
 namespace torc::sim::drain_test {
@@ -130,6 +131,83 @@ TEST_CASE("drain: it waits for silent owners, but not for ever") {
     story.run_for(Drain::kDrainMax - seconds(2) + milliseconds(2));
     CHECK_FALSE(story.node(0).running());
   }
+}
+
+// Producers and workers that block, all at one daemon, until it closes their connections.
+struct QueueStory : MoveStory {
+  static constexpr uint32_t kQueues = 8;
+  using MoveStory::MoveStory;
+
+  static std::string queue_of(uint32_t client) { return "q" + std::to_string(client % kQueues); }
+  void work(size_t i, uint32_t client) {
+    const std::string name = queue_of(client);
+    const bool is_producer = client < kQueues;
+    const auto sink = [=, this](const node::Reply* reply) {
+      if (reply == nullptr) return;
+      errors += std::holds_alternative<node::ErrorReply>(*reply);
+      if (std::holds_alternative<node::AtomicReply>(*reply)) ++(is_producer ? pushed : popped);
+      queue().after(Duration(0), [=, this] {
+        if (node(i).running() && node(i).metrics().ready) work(i, client);
+      });
+    };
+    submit(i,
+           is_producer ? node::Request(call_request({"LPUSH", name, "job"}))
+                       : blocking_request({"BRPOP", name, "0"}, {name}, 600'000),
+           sink, client + 1);
+  }
+  void work_at(size_t i) {
+    for (uint32_t client = 0; client < 3 * kQueues; ++client) work(i, client);
+    REQUIRE(run_until([this] { return popped > 20; }, seconds(10)));
+  }
+  void check_jobs() {
+    int left = 0;
+    for (uint32_t client = 0; client < kQueues; ++client)
+      left += std::stoi(heard_of(call(0, call_request({"LLEN", queue_of(client)}))));
+    CHECK(errors == 0);
+    CHECK(popped + left == pushed);
+    CHECK_MESSAGE(verdict().clean(), verdict().message());
+  }
+
+  int pushed = 0;
+  int popped = 0;
+  int errors = 0;
+};
+
+TEST_CASE("drain: a member that leaves answers its clients, and loses no job") {
+  for (uint64_t seed = 1; seed <= 4; ++seed) {
+    CAPTURE(seed);
+    QueueStory story(ClusterOptions{.seed = seed, .nodes = 4, .dataless = seed % 2});
+    story.begin(4, 0);
+    story.may_be_removed(3);
+    story.work_at(3);
+    story.change(seed == 4 ? 3 : 0, {.leaves = {"n4"}});  // also at the daemon itself
+    REQUIRE(story.run_until([&] { return story.is_gone(3); }, seconds(60)));
+    story.check_jobs();
+  }
+}
+
+TEST_CASE("drain: so does a newcomer whose join is aborted") {
+  QueueStory story(4);
+  story.begin(3, 0);
+  story.pause_moves(0, true);
+  story.may_be_removed(3);
+  story.start(3);
+  REQUIRE(story.run_until([&] { return story.node(3).metrics().ready; }, seconds(20)));
+  story.work_at(3);
+  REQUIRE(std::holds_alternative<node::TextReply>(*story.call(0, node::AbortRequest{})));
+  REQUIRE(story.run_until([&] { return story.is_gone(3); }, seconds(10)));
+  story.check_jobs();
+}
+
+TEST_CASE("drain: so does a member that gives up its damaged store") {
+  QueueStory story(3);
+  story.begin(3, 1);
+  story.run_for(seconds(1));
+  story.work_at(2);
+  story.spoil(2, story.newest_view()->partition_of("k0"), "k0");
+  story.submit(2, get_request("k0"), [](const node::Reply*) {});
+  REQUIRE(story.run_until([&] { return story.repairs() == 1; }, seconds(60)));
+  story.check_jobs();
 }
 
 TEST_CASE("status: INFO says loading from a start until the daemon is ready") {
