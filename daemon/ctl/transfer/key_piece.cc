@@ -17,6 +17,8 @@ constexpr size_t kWordOverheadBytes = 16;
 // Each name that is added to a large collection has a daemon read a page or two, and it limits
 // these.
 constexpr size_t kNamesOfPieceMax = 4096;
+// A piece is one transaction, which a busy daemon has to run within its request timeout.
+constexpr size_t kCommandsOfPieceMax = 1024;
 
 size_t bytes_of_words(std::span<const std::string> words) {
   size_t bytes = 0;
@@ -74,7 +76,8 @@ Outcome PieceCutter::add_elements(std::span<std::string> elements) {
 }
 
 Outcome PieceCutter::add_command(Words command) {
-  if (Outcome made = make_room(bytes_of_words(command)); !made) return made;
+  const size_t bytes = std::max(bytes_of_words(command), kPieceBytesMax / kCommandsOfPieceMax);
+  if (Outcome made = make_room(bytes); !made) return made;
   piece_.commands.push_back(std::move(command));
   return {};
 }
