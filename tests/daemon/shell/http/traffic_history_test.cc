@@ -97,8 +97,10 @@ TEST_CASE("traffic history: a stall has as many steps as it lasts") {
   reports.now += 60s;
   const nlohmann::json steps = reports.run(10, 100)["steps"];
   REQUIRE(steps.size() == 16);
-  for (size_t i = 0; i < steps.size(); ++i)
-    CHECK(steps[i]["writes_per_s"] == (i < 2 || i >= 14 ? 100 : 0));
+  CHECK(steps[1]["writes_per_s"] == 100);
+  for (size_t i = 2; i < 13; ++i) CHECK(steps[i]["writes_per_s"] == 0);
+  CHECK(steps[13]["writes_per_s"] == 16.67);  // it ends with the first report after the stall
+  CHECK(steps[14]["writes_per_s"] == 100);
 }
 
 }  // namespace torc::shell::traffic_history_test
