@@ -21,15 +21,15 @@ struct EntryKey {
   static EntryKey parse(std::string_view internal) {
     uint64_t trailer = 0;
     const size_t key_bytes = internal.size() - sizeof trailer;
-    std::memcpy(&trailer, internal.data() + key_bytes, sizeof trailer);
+    std::memcpy(&trailer, &internal[key_bytes], sizeof trailer);
     if constexpr (std::endian::native == std::endian::big) trailer = std::byteswap(trailer);
-    return {{internal.data(), key_bytes}, trailer >> 8};
+    return {internal.substr(0, key_bytes), trailer >> 8};
   }
 
   bool operator==(const EntryKey&) const = default;
   std::strong_ordering operator<=>(const EntryKey& other) const {
     const auto order = key <=> other.key;
-    return order != 0 ? order : other.sequence <=> sequence;
+    return std::is_neq(order) ? order : other.sequence <=> sequence;
   }
 };
 

@@ -1,6 +1,6 @@
-// MemtableOrder: the chains of a memtable in the order of their keys, as a few sorted runs. A reader
-// sorts the chains that have begun since the last one did, so each is sorted once, whatever the keys
-// look like. For any thread; readers wait for each other, and the writer for none.
+// MemtableOrder: the chains of a memtable in the order of their keys, as a few sorted runs. A
+// reader sorts the chains that have begun since the last one did, so each is sorted once, whatever
+// the keys look like. For any thread; readers wait for each other, and the writer for none.
 #pragma once
 
 #include <cstddef>
@@ -39,8 +39,8 @@ class MemtableOrder {
   Runs sorted_;
 };
 
-// Walks through the entries of a memtable. It meets all that were inserted before its last seek, and
-// maybe later ones. For one thread.
+// Walks through the entries of a memtable. It meets all that were inserted before its last seek,
+// and maybe later ones. For one thread.
 class MemtableCursor {
  public:
   explicit MemtableCursor(MemtableOrder& order) : order_(order) {}

@@ -1,6 +1,6 @@
-// memtable_bench DIR [ROUNDS [LOAD]]: runs the same loads on a store with RocksDB's skip list and on
-// one with torc's memtable, in turns, in a new folder DIR. Prints the median processor time of the
-// whole process for each operation, with the log and the flushes, and without syncs.
+// memtable_bench DIR [ROUNDS [LOAD]]: runs the same loads on a store with RocksDB's skip list and
+// on one with torc's memtable, in turns, in a new folder DIR. Prints the median processor time of
+// the whole process for each operation, with the log and the flushes, and without syncs.
 #include <rocksdb/db.h>
 #include <rocksdb/slice_transform.h>
 

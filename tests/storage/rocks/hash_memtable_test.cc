@@ -4,11 +4,14 @@
 #include <rocksdb/utilities/options_util.h>
 #include <sys/stat.h>
 
+#include <algorithm>
+#include <atomic>
 #include <deque>
 #include <fstream>
 #include <map>
 #include <random>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "storage/rocks/rocks_engine.h"
@@ -37,7 +40,8 @@ std::unique_ptr<rocksdb::DB> open_store(const TempDir& dir, bool has_skip_list =
 
 // A snapshot, an iterator that is as old, and what both must show.
 struct Moment {
-  Moment(rocksdb::DB& db, Model now) : model(std::move(now)), snapshot(db), it(db.NewIterator({})) {}
+  Moment(rocksdb::DB& db, Model now)
+      : model(std::move(now)), snapshot(db), it(db.NewIterator({})) {}
 
   Model model;
   RocksSnapshot snapshot;
@@ -125,6 +129,39 @@ TEST_CASE("hash memtable: a store agrees with a map, also when it takes turns wi
       REQUIRE(found == model);
     }
   }
+}
+
+TEST_CASE("hash memtable: reads and scans beside writes and flushes see whole batches") {
+  const TempDir dir;
+  const auto engine = *RocksEngine::open(dir.data(), {.memtable_bytes = 1 << 20});
+  std::vector<Mutation> batch(50);
+  for (uint32_t i = 0; i < 50; ++i) batch[i] = {data_key(i, "key"), {}, /*is_cold=*/true};
+  const auto write = [&](int number) {
+    for (Mutation& mutation : batch) mutation.value = std::to_string(1'000'000 + number);
+    REQUIRE(engine->write(batch, false).ok());
+  };
+  write(0);
+  std::atomic<int> failures = 0;
+  const auto read = [&](const std::stop_token& stop) {
+    while (!stop.stop_requested()) {
+      const std::string before = engine->get(data_key(0, "key")).value().value();
+      std::vector<std::string> values;
+      const Status status = engine->scan({}, {}, [&](std::string_view, std::string_view value) {
+        values.emplace_back(value);
+        return true;
+      });
+      if (!status.ok() || values.size() != 50 || values[0] < before ||
+          std::ranges::count(values, values[0]) != 50) {
+        ++failures;
+      }
+      std::this_thread::yield();
+    }
+  };
+  {
+    const std::jthread readers[] = {std::jthread(read), std::jthread(read)};
+    for (int number = 1; engine->figures().flushes < 2; ++number) write(number);
+  }
+  CHECK(failures == 0);
 }
 
 TEST_CASE("hash memtable: the options of a store name the skip list, which RocksDB's tools know") {
