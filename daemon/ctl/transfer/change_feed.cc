@@ -32,11 +32,11 @@ std::expected<ChangeFeed, std::string> ChangeFeed::open(Client& server) {
     return std::unexpected("--follow needs CLIENT TRACKING (since Redis 6) and SUBSCRIBE: " +
                            reply.error());
   const auto listed = only(ask_with_retries(server, {WordViews{"COMMAND"}}));
-  if (!listed) return std::unexpected("--follow needs COMMAND: " + listed.error());
   auto calls = count_calls(server);
   if (!calls || calls->empty())
     return std::unexpected("--follow needs INFO commandstats: " + calls.error_or("it is empty"));
-  return ChangeFeed(server, *std::move(listener), RedisCommands(**listed), *std::move(calls));
+  return ChangeFeed(server, *std::move(listener),
+                    listed ? RedisCommands(**listed) : RedisCommands(), *std::move(calls));
 }
 
 void ChangeFeed::note_calls(CommandCalls calls) {

@@ -257,6 +257,12 @@ class Follower {
     if (piece.flaw.starts_with("MOVED") || piece.flaw.starts_with("ASK")) {
       return std::unexpected("slots of the source move: " + piece.flaw);
     }
+    // No flaw of the key, whose copy must not be deleted for it.
+    for (const char* const word :
+         {"BUSY ", "CLUSTERDOWN ", "LOADING ", "MASTERDOWN ", "TRYAGAIN "}) {
+      if (piece.flaw.starts_with(word))
+        return std::unexpected("the source does not serve: " + piece.flaw);
+    }
     master.groups.note(piece);
     return write(std::move(piece));
   }

@@ -88,7 +88,7 @@ GroupCopier::Result write_states(Client& target, uint32_t database, const Words&
 
 void GroupCopier::note(const KeyPiece& piece) {
   if (!piece.is_last || piece.is_abandoned) return;
-  if (piece.type == "stream") {
+  if (piece.type == "stream" && piece.flaw.empty()) {
     digests_[piece.database][piece.key].reset();
   } else {
     digests_[piece.database].erase(piece.key);

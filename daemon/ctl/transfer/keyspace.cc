@@ -146,11 +146,11 @@ void Keyspace::note_info(Client& client, std::string_view info) {
 
 void Keyspace::check_lifetime_commands(Client& client) {
   const auto listed = only(ask_with_retries(client, {WordViews{"COMMAND"}}));
-  if (!listed) {
-    return add_once(omissions_.gaps,
-                    "lifetimes of elements are unknown without COMMAND: " + listed.error());
+  std::string name = listed ? RedisCommands(**listed).unknown_lifetime_command() : "";
+  // Those of KeyDB and Dragonfly. A Redis tells that it lacks a command before it checks rights.
+  for (const std::string_view tried : {"expiremember", "fieldexpire"}) {
+    if (!listed && !client.ask({tried}).error_or("").contains("unknown command")) name = tried;
   }
-  const std::string name = RedisCommands(**listed).unknown_lifetime_command();
   if (name.empty()) return;
   add_once(omissions_.gaps, "it lacks any lifetimes that the command " + name +
                                 " has given, which torc cannot read");

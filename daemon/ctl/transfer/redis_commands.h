@@ -16,6 +16,8 @@ class RedisCommands {
   // What a call may change without CLIENT TRACKING naming the key.
   enum class Untracked { kNothing, kGroups, kDatabases, kUnknown };
 
+  // Of a Redis that refuses COMMAND: any of its reads might be a write.
+  RedisCommands() = default;
   // From the answer to COMMAND.
   explicit RedisCommands(const redisReply& listed);
 
