@@ -649,7 +649,9 @@ Node::Impl::Unready Node::Impl::unready() const {
 Sentinel::Fitness Node::Impl::fitness() const {
   const Unready state = unready();
   const bool has_majority = !runtime_.metrics.is_cut_off();
-  return {.serves = has_majority && state.why.empty(),
+  // One that has no room for more clients still serves those that it has.
+  const bool is_only_full = state.why == row_of(Symptom::kTooManyClients).unready;
+  return {.serves = has_majority && (state.why.empty() || is_only_full),
           .is_in_touch = has_majority && !state.is_loading && cluster_.dismissal == nullptr};
 }
 

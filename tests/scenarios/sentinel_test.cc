@@ -182,6 +182,24 @@ TEST_CASE("sentinel: a member that runs and cannot serve is not named") {
   CHECK(story.run_until([&] { return story.named(0, c) == 1; }, seconds(30)));
 }
 
+TEST_CASE("sentinel: a member with no room for more clients keeps those that it has") {
+  SentinelStory story(3, 1);
+  const uint32_t c = story.client_of(1);
+  story.subscribe(0, c);
+  story.node(1).tell_symptom(node::Symptom::kTooManyClients, true);
+  CHECK(story.next_switch(0, c).empty());
+  CHECK_FALSE(story.node(1).metrics().ready);
+}
+
+TEST_CASE("sentinel: after a restart of all, a member that stays down is never named") {
+  SentinelStory story(3, 1);
+  const uint32_t c = story.client_of(2);
+  for (const size_t i : {0, 1, 2}) story.crash(i);
+  for (const size_t i : {0, 1}) story.start(i);
+  for (int i = 0; i < 100; ++i, story.run_for(milliseconds(100))) CHECK(story.named(0, c) != 2);
+  CHECK(story.named(0, c) < 2);
+}
+
 TEST_CASE("sentinel: a member that leaves gets no new client, and keeps those that it has") {
   SentinelStory story(4, 1);
   const uint32_t c = story.client_of(3);

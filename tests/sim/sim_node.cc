@@ -251,6 +251,11 @@ void SimNode::tell_seed_names(std::vector<std::vector<Address>> addresses) {
   after_input();
 }
 
+void SimNode::tell_symptom(node::Symptom symptom, bool holds) {
+  node_->on_symptom(symptom, holds, {}, now());
+  after_input();
+}
+
 void SimNode::tell_seed_moved(const Address& former, const Address& present) {
   node_->on_seed_moved(former, present, now());
   after_input();

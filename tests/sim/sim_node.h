@@ -136,6 +136,7 @@ class SimNode : public node::Env, public NetworkEndpoint {
   void command(node::RequestId id, node::Request request);
   // REQUIRES: running().
   void tell_disk_space(node::DiskSpace space);
+  void tell_symptom(node::Symptom symptom, bool holds);
   void tell_seed_moved(const Address& former, const Address& present);
   void tell_seed_names(std::vector<std::vector<Address>> addresses);
   void set_purge_age(Duration age) { node_->set_purge_age(age); }

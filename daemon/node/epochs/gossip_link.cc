@@ -52,6 +52,7 @@ void GossipLink::on_view_changed(const ClusterView* before, uint64_t restarts) {
     member.peer = cluster_.last_address_of(id);
     member.client = Address::from_bytes(named.client());
     member.since = runtime_.now.at;
+    member.is_unready = true;  // until it says otherwise
     gossip_->add_member(member, runtime_.now.at);
     on_member_changed(*gossip_->find(id));  // gossip may have known it before
   }

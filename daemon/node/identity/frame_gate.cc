@@ -64,7 +64,7 @@ void FrameGate::on_view_changed(const ClusterView& before) {
 
 // It only coordinates, as a member without data does: owners check the epoch of each request.
 bool FrameGate::is_request_of_leaver(const pb::Envelope& message) const {
-  if (!message.has_batch() && !message.has_page()) return false;
+  if (!message.has_batch() && !message.has_page() && !message.has_publications()) return false;
   const auto leaver = leavers_.find({message.from()});
   return leaver != leavers_.end() && runtime_.now.at < leaver->second.until &&
          leaver->second.address == Address::from_bytes(message.sender());
