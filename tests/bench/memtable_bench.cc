@@ -1,16 +1,12 @@
 // memtable_bench DIR [ROUNDS [LOAD]]: runs the same loads on a store with RocksDB's skip list and
 // on one with torc's memtable, in turns, in a new folder DIR. Prints the median processor time of
 // the whole process for each operation, with the log and the flushes, and without syncs.
-#include <rocksdb/db.h>
-#include <rocksdb/slice_transform.h>
-
 #include <algorithm>
 #include <array>
 #include <cstdio>
 #include <cstdlib>
 #include <ctime>
 #include <filesystem>
-#include <numeric>
 #include <random>
 #include <string>
 #include <vector>
@@ -46,28 +42,13 @@ double processor_ns() {
   return static_cast<double>(time.tv_sec) * 1e9 + static_cast<double>(time.tv_nsec);
 }
 
-// The search for a key begins where that for the last one of 16 neighbouring partitions has ended.
-class NeighbourGroups : public rocksdb::SliceTransform {
- public:
-  NeighbourGroups() { std::ranges::iota(names_, 0); }
-  const char* Name() const override { return "NeighbourGroups"; }
-  bool InDomain(const rocksdb::Slice& key) const override { return key.size() > kDataPrefixBytes; }
-  rocksdb::Slice Transform(const rocksdb::Slice& key) const override {
-    return {&names_[decode_data_key(key.ToStringView())->partition / 16], 1};
-  }
-
- private:
-  std::array<char, kPartitions / 16> names_{};
-};
-
-// The skip list at its fastest: small ones that fit the processor's caches, with hints and filters.
+// Small skip lists, which fit the processor's caches and are faster than a large one, with filters.
 void use_skip_list(rocksdb::Options& options) {
   constexpr int kListsOfTable = 16;
   options.memtable_factory = std::make_shared<rocksdb::SkipListFactory>();
   options.write_buffer_size /= kListsOfTable;
   options.max_write_buffer_number *= kListsOfTable;
   options.min_write_buffer_number_to_merge = kListsOfTable;
-  options.memtable_insert_with_hint_prefix_extractor = std::make_shared<NeighbourGroups>();
   options.memtable_whole_key_filtering = true;
   options.memtable_prefix_bloom_size_ratio = 0.02;
 }
@@ -91,7 +72,7 @@ class Store {
       for (std::string& key : batch_) make_key(key, keys == 0 ? ++written_ : random_() % keys);
       std::array<std::string_view, kBatchKeys> order;
       std::ranges::copy(batch_, order.begin());
-      if (has_skip_list_) std::ranges::sort(order);  // for its hints
+      if (has_skip_list_) std::ranges::sort(order);  // each search begins where the last has ended
       rocksdb::WriteBatch batch(kBatchKeys * (value_bytes + 64));
       for (const std::string_view key : order)
         require(batch.Put(key, {&bytes_[random_() % (bytes_.size() - value_bytes)], value_bytes}));

@@ -1,12 +1,12 @@
 #include "storage/rocks/hash_memtable.h"
 
 #include <doctest/doctest.h>
-#include <rocksdb/utilities/options_util.h>
 #include <sys/stat.h>
 
 #include <algorithm>
 #include <atomic>
 #include <deque>
+#include <filesystem>
 #include <fstream>
 #include <map>
 #include <random>
@@ -167,10 +167,12 @@ TEST_CASE("hash memtable: reads and scans beside writes and flushes see whole ba
 TEST_CASE("hash memtable: the options of a store name the skip list, which RocksDB's tools know") {
   const TempDir dir;
   REQUIRE(RocksEngine::open(dir.data()));
-  std::string name;
-  REQUIRE(rocksdb::GetLatestOptionsFileName(dir.data(), rocksdb::Env::Default(), &name).ok());
-  std::ifstream file(dir.data() + "/" + name);
-  const std::string options(std::istreambuf_iterator<char>(file), {});
+  std::string options;
+  for (const auto& entry : std::filesystem::directory_iterator(dir.data())) {
+    if (!entry.path().filename().string().starts_with("OPTIONS-")) continue;
+    std::ifstream file(entry.path());
+    options.append(std::istreambuf_iterator<char>(file), {});
+  }
   CHECK(options.contains("memtable_factory=SkipListFactory\n"));
 }
 
