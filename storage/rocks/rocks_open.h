@@ -1,11 +1,10 @@
-// Opens a RocksDB, and hides how the calls of its versions 7.8 to 11 differ. Every open goes
-// through here. For the parts of RocksEngine and CheckpointReader.
+// Opens a RocksDB. Every open goes through here. For the parts of RocksEngine and
+// CheckpointReader.
 #pragma once
 
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
-#include <rocksdb/version.h>
 
 #include <memory>
 #include <string>
@@ -14,32 +13,24 @@ namespace torc::storage {
 
 inline rocksdb::Status open_rocks(const rocksdb::Options& options, const std::string& dir,
                                   std::unique_ptr<rocksdb::DB>& db) {
-#if ROCKSDB_MAJOR >= 11
-  return rocksdb::DB::Open(options, dir, &db);
-#else
   rocksdb::DB* opened = nullptr;
   const rocksdb::Status status = rocksdb::DB::Open(options, dir, &opened);
   db.reset(opened);
   return status;
-#endif
 }
 
-// A store that is only read. RocksDB 11.1.1 deletes the tables that the manifest does not list when
-// it closes one, and they may be the only copy of their writes. So it can delete no file.
+// A store that is only read. Tables that the manifest does not list may be the only copy of their
+// writes, so it can delete no file.
 class ReadOnlyRocks {
  public:
   // REQUIRES: it is not open. After a failure it can be called again.
   rocksdb::Status open(rocksdb::Options options, const std::string& dir) {
     env_ = rocksdb::NewCompositeEnv(std::make_shared<KeptFiles>(options.env->GetFileSystem()));
     options.env = env_.get();
-#if ROCKSDB_MAJOR >= 11
-    return rocksdb::DB::OpenForReadOnly(options, dir, &db_);
-#else
     rocksdb::DB* opened = nullptr;
     const rocksdb::Status status = rocksdb::DB::OpenForReadOnly(options, dir, &opened);
     db_.reset(opened);
     return status;
-#endif
   }
 
   // REQUIRES: open() has succeeded.
@@ -67,11 +58,7 @@ class ReadOnlyRocks {
 
 // Takes back one DisableFileDeletions(), and leaves those of other threads in force.
 inline rocksdb::Status resume_file_deletions(rocksdb::DB& db) {
-#if ROCKSDB_MAJOR >= 9
-  return db.EnableFileDeletions();
-#else
   return db.EnableFileDeletions(/*force=*/false);
-#endif
 }
 
 }  // namespace torc::storage
