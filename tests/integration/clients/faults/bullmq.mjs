@@ -1,0 +1,11 @@
+// BullMQ: bullmq.mjs work | add.
+import { note, produce } from './journal.mjs';
+import { queue, worker } from './manual_bullmq.mjs';
+
+const noteError = (error) => note('error', error);
+if (process.argv[2] === 'work') {
+  worker('jobs', async (job) => note('done', job.data.began)).on('error', noteError);
+} else {
+  const jobs = queue('jobs').on('error', noteError);
+  await produce(async (began) => (await jobs.add('job', { began })).id);
+}
