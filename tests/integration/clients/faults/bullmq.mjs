@@ -7,5 +7,5 @@ if (process.argv[2] === 'work') {
   worker('jobs', async (job) => note('done', job.data.began)).on('error', noteError);
 } else {
   const jobs = queue('jobs').on('error', noteError);
-  await produce(async (began) => (await jobs.add('job', { began })).id);
+  await produce('BullMQ', async (began) => (await jobs.add('job', { began })).id);
 }

@@ -2,6 +2,7 @@
 
 import os
 import time
+from pathlib import Path
 
 
 def now():
@@ -19,16 +20,21 @@ def attempt(action):
         note("done", began, action(began))
     except Exception as error:
         note("error", repr(error))
+        return None
+    return began
 
 
 def count(increment):
     while True:
         attempt(lambda _: increment())
-        time.sleep(0.1)
+        time.sleep(0.2)
 
 
-def produce(add):
+def produce(queue, add):
+    added = []
     while True:
-        if os.path.exists("adding"):
-            attempt(add)
-        time.sleep(0.3)
+        ran = Path(f"{queue}.log").read_text()
+        has_room = len(added) < 3 or any(f" {began}\n" in ran for began in added[-3:])
+        if has_room and os.path.exists("adding") and (began := attempt(add)):
+            added.append(began)
+        time.sleep(0.4)

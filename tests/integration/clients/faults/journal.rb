@@ -8,21 +8,26 @@ module Journal
   def attempt
     began = now
     note("done", began, yield(began))
+    began
   rescue StandardError => e
     note("error", e.inspect)
+    nil
   end
 
   def count(&increment)
     loop do
       attempt(&increment)
-      sleep 0.1
+      sleep 0.2
     end
   end
 
-  def produce(&add)
+  def produce(queue, &add)
+    added = []
     loop do
-      attempt(&add) if File.exist?("adding")
-      sleep 0.3
+      ran = File.binread("#{queue}.log")
+      has_room = added.size < 3 || added.last(3).any? { |began| ran.include?(" #{began}\n") }
+      added.push(*attempt(&add)) if has_room && File.exist?("adding")
+      sleep 0.4
     end
   end
 end

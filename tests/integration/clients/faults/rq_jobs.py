@@ -10,4 +10,4 @@ if sys.argv[1] == "work":
     work()
 else:
     queue = Queue(connection=connection)
-    produce(lambda began: queue.enqueue("journal.note", "done", began, retry=Retry(max=3)).id)
+    produce("RQ", lambda began: queue.enqueue("journal.note", "done", began, retry=Retry(max=3)).id)

@@ -10,4 +10,4 @@ def job(began):
 
 
 if __name__ == "__main__":
-    produce(lambda began: job.apply_async([began], task_id=str(began)))
+    produce("Celery", lambda began: job.apply_async([began], task_id=str(began)))
