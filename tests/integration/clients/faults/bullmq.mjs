@@ -7,5 +7,6 @@ if (process.argv[2] === 'work') {
   worker('jobs', async (job) => note('done', job.data.began)).on('error', noteError);
 } else {
   const jobs = queue('jobs').on('error', noteError);
+  await jobs.add('later', {}, { delay: 3600000 }); // it sets how long the worker blocks
   await produce('BullMQ', async (began) => (await jobs.add('job', { began })).id);
 }
