@@ -189,6 +189,8 @@ void Attempt::on_answer(NodeId from, const ReplyHead& head, std::string_view rec
       // An update keeps its version, so it would be refused again.
       if (mode_ == Mode::kWeak && commands_.front().as<CausalPutRequest>() != nullptr)
         return go_on_with_ballot();
+      // A rival may have come between two copies of a store, of which the first is being synced.
+      if (hold_ != 0 && (round_.repeated & bit) != 0 && is_store_hopeful()) return;
       round_.refused |= bit;
       // The owners that are left may be silent, and others wait for this attempt's locks.
       wake_after(std::min(
