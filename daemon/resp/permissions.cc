@@ -40,15 +40,15 @@ std::vector<size_t> channel_places(const Command& command, const Arguments& argu
   return places;
 }
 
-// Whether it begins or ends listening to a Sentinel, which takes no right. The other messages of a
-// pattern reach only a user who may receive them.
+// Whether it begins or ends listening to a Sentinel, which takes no right. The other messages of
+// its patterns reach only a user who may receive them; one with a star is meant for those.
 bool is_for_sentinel(const Command& command, const Arguments& arguments) {
   if (command.handler != handlers::subscribe || arguments.size() < 2) return false;
   const bool has_patterns = command.name.starts_with('P');
   for (size_t i = 1; i < arguments.size(); ++i) {
     if (!has_patterns) {
       if (!node::is_sentinel_channel(arguments[i])) return false;
-    } else if (arguments[i].size() <= node::kPatternBytesMax) {
+    } else if (arguments[i].size() <= node::kPatternBytesMax && !arguments[i].contains('*')) {
       const node::Glob pattern(arguments[i]);
       if (pattern.matches(node::kSwitchChannel) || pattern.matches(node::kDownChannel)) return true;
     }

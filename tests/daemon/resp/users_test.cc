@@ -63,12 +63,12 @@ TEST_CASE("users: any who has logged in may ask the Sentinel and hear it, and no
     CHECK(runs(user, {"PSUBSCRIBE", "switch-master", "[-+]sdown"}));
     CHECK(!runs(user, {"SUBSCRIBE", "+switch-master", "news"}));
   }
-  CHECK(!runs("admin", {"PSUBSCRIBE", "news*"}));
+  CHECK(!runs("admin", {"PSUBSCRIBE", "*"}));
   CHECK(!runs("default", {"PUBLISH", "+switch-master", "torc a 1 b 2"}));
 
   GuardedTalk talk;
   talk.log_in("admin");
-  talk.session.on_bytes(command({"PSUBSCRIBE", "*"}));
+  talk.session.on_bytes(command({"PSUBSCRIBE", "[-+]sdown", "*"}));
   const node::RequestId id = talk.node.running.at(0).id;
   talk.session.on_reply(id, node::SubscribeReply{"+subscribed\r\n", {.patterns = 1}});
   talk.take();
