@@ -235,7 +235,7 @@ void ServiceWatch::on_deadline(uint64_t cookie) {
     again_ = 0;
     return look();
   }
-  ++silent_ticks_;
+  if (silent_ticks_) ++*silent_ticks_;
   look();
   show_returned();
   show_heirs();

@@ -96,7 +96,7 @@ class ServiceWatch final : public Part {
   Instant doubted_at_;                   // when the last of them became doubtful
   Deadlines::Handle again_ = 0;          // until a suspect counts as down, or `rests_until_`
   Instant rests_until_{};
-  uint32_t silent_ticks_ = 0;
+  std::optional<uint32_t> silent_ticks_;  // none: it has heard nobody yet, and serves nothing
   std::optional<Instant> missing_since_;
   Instant foreign_at_;  // the last call of another cluster
   Instant started_at_;
