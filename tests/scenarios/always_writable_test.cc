@@ -1,6 +1,8 @@
 // Causal keys below a majority: writes on both sides of a partition, and what becomes of their log.
 #include <algorithm>
 #include <chrono>
+#include <ranges>
+#include <tuple>
 
 #include "storage/causal.h"
 #include "storage/key_codec.h"
@@ -13,9 +15,11 @@ namespace {
 using std::chrono::seconds;
 
 struct CartStory : CausalStory {
-  explicit CartStory(size_t nodes = 3)
-      : CausalStory(ClusterOptions{
-            .nodes = nodes, .repair = {.pass_interval = seconds(5), .purge_age = seconds(6)}}) {}
+  explicit CartStory(size_t nodes = 3, uint64_t seed = 1)
+      : CausalStory(
+            ClusterOptions{.seed = seed,
+                           .nodes = nodes,
+                           .repair = {.pass_interval = seconds(5), .purge_age = seconds(6)}}) {}
 
   std::string write(size_t i, node::Level::Kind level, const std::string& value,
                     const std::string& context = "") {
@@ -97,19 +101,41 @@ TEST_CASE("always writable: stand-ins hand over every write of a key, once") {
   CHECK(story.after_healing() == Values{"a", "b"});
 }
 
+// The seed of a cluster of seven, and two members that share no partition, so that both can go out.
+// The first owns the cart.
+std::tuple<uint64_t, size_t, size_t> two_apart() {
+  for (uint64_t seed = 1; seed <= 100; ++seed) {
+    CartStory story(7, seed);
+    const auto view = story.newest_view();
+    const auto id_of = [&](size_t i) { return NodeId{story.node(i).place().node_id()}; };
+    const size_t owner = std::stoul(story.owners().owners[0].name.substr(1)) - 1;
+    for (size_t other = 0; other < story.size(); ++other) {
+      const auto is_shared = [&](uint32_t partition) {
+        return std::ranges::contains(view->owners(partition), id_of(owner)) &&
+               std::ranges::contains(view->owners(partition), id_of(other));
+      };
+      if (std::ranges::none_of(std::views::iota(0U, view->partitions()), is_shared))
+        return {seed, owner, other};
+    }
+  }
+  FAIL("no ring has two such members");
+  return {};
+}
+
 TEST_CASE("always writable: a write outlasts a partition in which its only owner goes out") {
+  const auto [seed, alone, companion] = two_apart();
   for (const auto& [level, is_known] : {std::pair{node::Level::kOne, false},
                                         {node::Level::kOne, true},
                                         {node::Level::kSloppy, true}}) {
-    CartStory story(7);
+    CartStory story(7, seed);
     const auto owners = story.owners().owners;
     std::vector<size_t> others{0, 1, 2, 3, 4, 5, 6};
     const auto index_of = [](const auto& owner) { return std::stoul(owner.name.substr(1)) - 1; };
     for (const auto& owner : owners) std::erase(others, index_of(owner));
-    const size_t alone = index_of(owners[0]);
-    const size_t far = others[1];
+    std::erase(others, companion);
+    const size_t far = others[0];
     REQUIRE(story.call(far, node::AutopilotRequest{.out_after = seconds(20)}));
-    story.partition({alone, others[0]});
+    story.partition({alone, companion});
     if (is_known) story.run_for(seconds(15));
     CHECK(story.write(alone, level, "near") == "OK");
     story.run_for(seconds(120));

@@ -147,9 +147,7 @@ TEST_CASE("blocking: a daemon that is cut off refuses its waiters, and says that
   REQUIRE(story.run_until([&] { return !story.node(WriteStory::kX).metrics().is_useful(); },
                           seconds(20)));
   for (const auto& answer : waiters) CHECK(story.in_a_second(answer) == "UNAVAILABLE");
-  const auto newcomer = story.pop(WriteStory::kX);
-  story.run_for(seconds(2));
-  CHECK(*newcomer == "UNAVAILABLE");
+  CHECK(story.await(story.pop(WriteStory::kX)) == "UNAVAILABLE");
   CHECK(is_loading());
   story.heal_network();
   story.run_for(seconds(20));

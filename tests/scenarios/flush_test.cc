@@ -152,10 +152,17 @@ TEST_CASE("flush: that of another database lets a transaction go on") {
   WriteStory story;
   const auto late =
       story.begin_and_stall(kX, calls_on({"a", "b"}, {{"INCR", "a"}, {"INCR", "b"}}), {kA, kB});
-  const uint64_t reads = story.node(kA).metrics().replica_reads;
+  const auto reads = [&] {
+    uint64_t sum = 0;
+    for (const size_t owner : {kA, kB, WriteStory::kC})
+      sum += story.node(owner).metrics().replica_reads;
+    return sum;
+  };
+  const uint64_t before = reads();
   REQUIRE(story.run(kY, FlushRequest{.database = 5}) == "OK");
   CHECK(story.finish(kX, late) == "1 1");
-  CHECK(story.node(kA).metrics().replica_reads == reads);
+  // A new try would ask two owners for both keys. One that was late may yet be asked by the first.
+  CHECK(reads() - before < 4);
 }
 
 TEST_CASE("flush: one that only its dead proposer has accepted never happens") {

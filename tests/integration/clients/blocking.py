@@ -270,10 +270,14 @@ def stopped():
     staying, leaving = (block(i, "BLPOP later 0") for i in (0, 1))
     os.kill(int(sys.argv[3]), signal.SIGTERM)
     expect("as at a timeout", leaving.read_response(), None)
-    expect("the other waits on", staying.can_read(timeout=2), False)
-    unreadable = block(0, "BLPOP latest 0")
-    print("waiting", flush=True)
-    expect("both are served in the end", [staying.read_response(), unreadable.read_response()], [["later", "x"], ["latest", "x"]])
+    newcomer = redis.Connection(port=PORTS[0], socket_timeout=20)
+    newcomer.send_command("BLPOP latest 0")
+    for waiter in (staying, newcomer):
+        try:
+            expect("the others are turned away", waiter.read_response(), "LOADING")
+        except redis.BusyLoadingError:
+            pass
+    expect("as by a Redis that is loading", CLIENTS[0].info("persistence")["loading"], 1)
 
 
 globals()[sys.argv[2]]()
