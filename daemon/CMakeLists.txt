@@ -3,15 +3,18 @@ torc_protobuf(torc_node_proto PROTOS node/base/atomic.proto node/base/copies.pro
                       node/base/peer.proto node/base/plan.proto node/base/pubsub.proto
                       node/base/transition.proto node/identity/identity.proto node/moves/copy_state.proto node/repair/hints.proto
                LINK torc_membership_proto)
-# Its rooms are three units: the cluster, values, and the rest, which serves requests.
+# Its rooms are four units: the cluster, values, services, and the rest, which serves requests.
 set(node_libraries torc_input torc_membership torc_placement torc_storage torc_node_proto
                    nlohmann_json::nlohmann_json OpenSSL::Crypto PkgConfig::LUA)
 file(GLOB_RECURSE request_sources CONFIGURE_DEPENDS node/*.cc)
 file(GLOB_RECURSE value_sources CONFIGURE_DEPENDS node/values/*.cc)
 file(GLOB cluster_sources CONFIGURE_DEPENDS node/epochs/*.cc node/health/*.cc node/identity/*.cc node/operators/*.cc)
-list(REMOVE_ITEM request_sources ${value_sources} ${cluster_sources})
+file(GLOB service_sources CONFIGURE_DEPENDS node/blocking/*.cc node/moves/*.cc node/pubsub/*.cc node/repair/*.cc
+     node/scans/*.cc node/scripts/*.cc node/sentinel/*.cc)
+list(REMOVE_ITEM request_sources ${value_sources} ${cluster_sources} ${service_sources})
 torc_library(torc_node COLD SOURCES ${cluster_sources} LINK ${node_libraries})
 torc_part(torc_node requests SOURCES ${request_sources} LINK ${node_libraries})
+torc_part(torc_node services SOURCES ${service_sources} LINK ${node_libraries})
 torc_part(torc_node values SOURCES ${value_sources} LINK ${node_libraries})
 
 # Readers for what people type and save, for the daemon and the tool.

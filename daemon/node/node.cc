@@ -11,15 +11,22 @@ namespace torc::node {
 
 namespace {
 
-// Nullopt unless it is a request on one key, which is moved.
+// Nullopt unless it is a request on keys, which is moved.
 std::optional<Command> command_from(RequestId id, Request& request, Instant deadline) {
   return std::visit(
       [&]<typename Kind>(Kind& asked) -> std::optional<Command> {
         if constexpr (std::is_constructible_v<decltype(Command::request), Kind>)
           return std::optional<Command>(std::in_place, id, deadline, std::move(asked));
+        if constexpr (std::is_same_v<Kind, TransactionRequest>)
+          return Command{id, deadline, SharedTransaction{std::make_shared<Kind>(std::move(asked))}};
         return std::nullopt;
       },
       request);
+}
+
+Instant deadline_of(const Request& request) {
+  const Chain* const chain = chain_of(request);
+  return chain != nullptr ? chain->deadline : Instant();
 }
 
 }  // namespace
@@ -245,7 +252,7 @@ bool Node::Impl::on_command(RequestId id, Request& request) {
     scripts_.wait(id, std::move(request));
     return true;
   }
-  return run(id, request, {});
+  return run(id, request, deadline_of(request));
 }
 
 void Node::Impl::add_to_pipeline(RequestId id, Request& request) {
@@ -258,13 +265,10 @@ void Node::Impl::add_to_pipeline(RequestId id, Request& request) {
   const bool is_last = !std::exchange(chain_of(request)->has_next, false);
   if (!refuses(id, request)) {
     count(request);
-    const bool is_first = !open->is_cut && open->commands.empty() && open->transactions.empty();
+    const bool is_first = !open->is_cut && open->commands.empty();
     open->is_cut = open->is_cut || !scripts_.prepare(id, request);
-    auto* const transaction = std::get_if<TransactionRequest>(&request);
-    if (!open->is_cut && transaction != nullptr) {
-      open->transactions.push_back({id, std::move(*transaction)});
-    } else if (!open->is_cut) {
-      open->commands.push_back(*command_from(id, request, {}));
+    if (!open->is_cut) {
+      open->commands.push_back(*command_from(id, request, deadline_of(request)));
     } else if (is_first) {
       scripts_.wait(id, std::move(request));
     } else {
@@ -272,10 +276,8 @@ void Node::Impl::add_to_pipeline(RequestId id, Request& request) {
     }
   }
   if (!is_last) return;
-  OpenPipeline whole = std::move(*open);
+  coordinator_.run_pipeline(std::move(open->commands));
   pipelines_.erase(open);
-  if (!whole.transactions.empty()) return transactions_.on_pipeline(std::move(whole.transactions));
-  coordinator_.run_pipeline(whole.commands);
 }
 
 bool Node::Impl::run(RequestId id, Request& request, Instant deadline) {
@@ -285,8 +287,6 @@ bool Node::Impl::run(RequestId id, Request& request, Instant deadline) {
   }
   if (auto* scan = std::get_if<ScanRequest>(&request)) {
     scanner_.on_scan(id, std::move(*scan));
-  } else if (auto* transaction = std::get_if<TransactionRequest>(&request)) {
-    transactions_.on_request(id, std::move(*transaction), deadline);
   } else {
     run_for_client(id, request);
   }
@@ -328,6 +328,14 @@ bool Node::Impl::refuses(RequestId id, const Request& request) {
       !std::holds_alternative<StatusRequest>(request) &&
       !std::holds_alternative<RingRequest>(request)) {
     return refuse(std::string("this daemon is ") + kStrayWords);
+  }
+  // One that began now could end with an unknown outcome.
+  if (const Instant deadline = deadline_of(request);
+      deadline != Instant() && runtime_.now.at >= deadline - request_timeout(*cluster_.view) / 5) {
+    runtime_.answer(id, ErrorReply{ErrorReply::kUnavailable,
+                                   "nothing has happened: earlier commands of its pipeline have "
+                                   "used up its time"}, deadline, true);
+    return true;
   }
   if (operations_running() >= config_.operations_max) {
     return refuse("this daemon already runs " + std::to_string(config_.operations_max) +
@@ -443,8 +451,7 @@ void Node::Impl::follow_up() {
   do {
     scanner_.follow_up();
     repairer_.follow_up();
-  } while (take_own_messages() || runtime_.permits.grant() || coordinator_.serve_requesters() ||
-           transactions_.take_over() || waiters_.follow_up() || run_inner_requests());
+  } while (take_own_messages() || runtime_.permits.grant() || coordinator_.follow_up() || waiters_.follow_up() || run_inner_requests());
   broker_.follow_up();
   sentinel_.follow_up(fitness());
   time_desk_.follow_up();

@@ -13,9 +13,8 @@
 #include "daemon/node/base/topology_hooks.h"
 #include "daemon/node/blocking/waiters.h"
 #include "daemon/node/coordinator/coordinator.h"
-#include "daemon/node/coordinator/redialer.h"
-#include "daemon/node/coordinator/scanner.h"
-#include "daemon/node/coordinator/transaction_queue.h"
+#include "daemon/node/owners/redialer.h"
+#include "daemon/node/scans/scanner.h"
 #include "daemon/node/epochs/agreement_link.h"
 #include "daemon/node/epochs/autopilot.h"
 #include "daemon/node/epochs/bootstrap.h"
@@ -181,7 +180,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   size_t operations_running() const {
     return coordinator_.running() + stand_ins_.running() + scanner_.running() + status_.running() +
            changes_.running() + backups_.running() + time_desk_.running() +
-           transactions_.running() + flusher_.running() + broker_.running() + scripts_.running() +
+           flusher_.running() + broker_.running() + scripts_.running() +
            tags_.running();
   }
 
@@ -225,7 +224,6 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   struct OpenPipeline {
     uint32_t connection = 0;
     std::vector<Command> commands{};
-    std::vector<TransactionQueue::Arrival> transactions{};  // in their place
     bool is_cut = false;                                    // the rest is returned
   };
   std::vector<OpenPipeline> pipelines_;
@@ -266,7 +264,6 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
                            expiry_clock_, links_,   redialer_, stand_ins_, *this, *this};
   Pages pages_{runtime_, cluster_, time_, expiry_clock_, links_, redialer_, *this};
   Scanner scanner_{runtime_, cluster_, pages_};
-  TransactionQueue transactions_{coordinator_.context()};
   Broker broker_{runtime_, cluster_};
   Sentinel sentinel_{runtime_, cluster_, broker_};
   Waiters waiters_{runtime_, cluster_, broker_};

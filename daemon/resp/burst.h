@@ -20,6 +20,7 @@ class Burst {
     const bool is_refusal =
         error != nullptr && (error->code == ErrorReply::kUnavailable ||
                              (error->code == ErrorReply::kTimeout && only_reads));
+    deadline_ = error != nullptr ? error->deadline : Instant();
     if (!is_refusal) return keep_client();
     if (!keeps_client_ && !refusal_) refusal_ = {ErrorReply::kLoading, error->message};
   }
@@ -32,7 +33,12 @@ class Burst {
   // With which the client is turned away, unless a request that still runs is served.
   const std::optional<node::ErrorReply>& refusal() const { return refusal_; }
 
+  // A request that fails hands its deadline on to the next, so all fail within one.
+  Instant deadline() const { return deadline_; }
+  void forget_deadline() { deadline_ = {}; }
+
  private:
+  Instant deadline_{};
   bool keeps_client_ = false;
   std::optional<node::ErrorReply> refusal_;
 };

@@ -149,7 +149,10 @@ void Pipeline::enqueue(Entry& added, node::Request&& request, size_t bytes) {
 void Pipeline::start() {
   if (running_ > 0 || empty() || entry(head_).state != State::kReady || burst_.refusal()) return;
   if (is_broken()) return give_up();
-  if (std::exchange(waits_for_client_, !may_start(head_))) timer_.restart();
+  if (std::exchange(waits_for_client_, !may_start(head_))) {
+    timer_.restart();
+    burst_.forget_deadline();
+  }
   timer_.on_batch();
   is_blocked_ = entry(head_).sort == Sort::kBlocking;
   batch_.clear();
@@ -230,7 +233,10 @@ void Pipeline::submit(uint32_t sequence, bool has_next) {
   // Of writes, the last one counts.
   Entry& last = entry(sequence + next.sharers);
   auto& request = std::get<node::Request>(last.content);
-  if (node::Chain* const chain = node::chain_of(request)) chain->has_next = has_next;
+  if (node::Chain* const chain = node::chain_of(request)) {
+    chain->has_next = has_next;
+    chain->deadline = burst_.deadline();
+  }
   // A request whose value may be large is kept for a second try.
   if (auto* const get = std::get_if<node::GetRequest>(&request)) {
     get->bytes_max = bytes_max;

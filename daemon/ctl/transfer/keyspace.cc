@@ -182,7 +182,7 @@ Outcome Keyspace::scan_at(Client& client, const PageVisitor& visit) {
       continue;
     }
     if (!page && is_unreadable(page.error())) {
-      // The high half of a cursor is the partition (node/coordinator/scanner.h).
+      // The high half of a cursor is the partition (node/scans/scanner.h).
       cursor = std::to_string(((input::to_number<uint64_t>(cursor).value_or(0) >> 32) + 1) << 32);
       ++omissions_.unreadable_partitions;
       continue;

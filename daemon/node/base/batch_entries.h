@@ -19,7 +19,7 @@ constexpr size_t kBatchBytesMax = 64 << 10;
 constexpr size_t kRecordBytesMax = 2 * kValueBytesMax + (512 << 10);
 constexpr size_t kStoredKeyBytesMax = kKeyBytesMax + storage::kPlacedKeyBytes;
 
-// Names one round of one attempt, so that late replies count for no other.
+// Names one round on one key, so that late replies count for no other.
 using RoundId = uint64_t;
 
 enum class Verb : uint8_t {

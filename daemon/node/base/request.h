@@ -77,6 +77,7 @@ inline bool takes(ValueKind wanted, bool is_causal) {
 struct Chain {
   bool has_next = false;    // another one follows at once
   bool is_counted = false;  // it was returned, and the hot keys have it already
+  Instant deadline{};       // of one before it that has failed; Instant(): it has its own
 };
 
 // Of a causal key, the answer is a CausalReply.
@@ -555,6 +556,7 @@ struct ErrorReply {
   };
   Code code = kError;
   std::string message;  // without the code
+  Instant deadline{};   // of a request that has found no owners, or no turn; else Instant()
 };
 
 inline ErrorReply long_key_error() {

@@ -70,7 +70,7 @@ bool Runtime::has_just_lost(NodeId member) const {
 
 void Runtime::answer(RequestId id, Reply reply, Instant deadline, bool is_strict) {
   constexpr Duration kNear = std::chrono::seconds(2);
-  const auto* const error = std::get_if<ErrorReply>(&reply);
+  auto* const error = std::get_if<ErrorReply>(&reply);
   if (error == nullptr) {
     outcomes.has_served = true;
     if (auto* const done = std::get_if<AtomicReply>(&reply)) {
@@ -78,10 +78,10 @@ void Runtime::answer(RequestId id, Reply reply, Instant deadline, bool is_strict
         supplies.push_back(std::move(supply));
       done->outcome.clear_supplies();
     }
-  } else {
-    const bool is_out_of_time =
-        now.at + kNear >= deadline &&
-        (error->code == ErrorReply::kTimeout || error->code == ErrorReply::kUnavailable);
+  } else if (deadline != kNever &&
+             (error->code == ErrorReply::kTimeout || error->code == ErrorReply::kUnavailable)) {
+    error->deadline = deadline;
+    const bool is_out_of_time = now.at + kNear >= deadline;
     outcomes.has_timeout |= is_out_of_time;
     outcomes.has_quorum_timeout |= is_out_of_time && !is_strict;
   }

@@ -1,46 +1,67 @@
-// Command: a request on one key, while the coordinator has it. Plain values.
+// Command: a request on keys, while the coordinator has it. Plain values.
 #pragma once
 
 #include <memory>
 #include <optional>
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "daemon/node/base/request.h"
-#include "daemon/node/coordinator/requests.h"
 #include "membership/instant.h"
 
 namespace torc::node {
 
-class ReadGroup;
-class Requester;
+// Makes the living owners of a key equal. Answered with 1 if any was written to, else 0.
+struct HealRequest {
+  std::string key;
+  NodeId member{};  // it must be among them, as long as it is an owner; zero: nobody must
+  std::vector<NodeId> left_out{};  // owners that are not asked
+};
+
+// Another thread may run it.
+struct SharedTransaction {
+  std::shared_ptr<TransactionRequest> request;
+  Level level = request->level;
+  std::string key{};  // none
+};
 
 struct Command {
   // A GetRequest that is a write which changes nothing, and so resolves an intent.
-  enum class Settling : uint8_t {
+  enum class Rewrite : uint8_t {
     kNone,
-    kAgreed,  // it stores unless a majority holds the record
-    kFence,   // it stores in any case, so that no earlier attempt can yet win
+    kUnlessAgreed,  // it stores unless a majority holds the record
+    kFence,         // it stores in any case, so that no earlier ballot can yet win
   };
+  // With which others it may run. Each error that may not be its own takes it one step down.
+  enum class Sharing : uint8_t { kNone, kSameKeys, kAny };
 
   RequestId id = 0;
   Instant deadline{};
-  std::variant<GetRequest, PutRequest, CausalPutRequest, AtomicRequest, HealRequest, AskRequest,
-               StoreRequest>
+  std::variant<GetRequest, PutRequest, CausalPutRequest, AtomicRequest, HealRequest,
+               SharedTransaction>
       request;
-  Settling settling = Settling::kNone;
-  bool is_answered = false;  // with a timeout; it stays, since a store of it may yet count
-  uint32_t pipeline = 0;     // a number; 0: none
-  uint32_t place = 0;        // in that, or among the commands of its requester
+  Rewrite rewrite = Rewrite::kNone;
+  Sharing sharing = Sharing::kSameKeys;
+  bool is_answered = false;  // one that has timed out stays, since a store of it may yet count
+  bool has_joined = false;   // its batch, after that has asked
+  uint32_t place = 0;        // in its pipeline
+  uint32_t row = 0;          // of its key in its batch
   // Of a PutRequest that commits a transaction whose store under this ballot was refused. If it is
   // aborted, nothing happens, and the answer is that the key existed.
   uint64_t commits = 0;
-  std::shared_ptr<ReadGroup> reads{};
-  std::shared_ptr<Requester> requester{};  // gets the outcome; null: `id` gets the reply
 
   template <typename Kind>
   const Kind* as() const {
     return std::get_if<Kind>(&request);
+  }
+  const TransactionRequest* transaction() const {
+    return as<SharedTransaction>() != nullptr ? as<SharedTransaction>()->request.get() : nullptr;
+  }
+  // Null if it has none.
+  const pb::AtomicCommand* steps() const {
+    if (const auto* const atomic = as<AtomicRequest>()) return &atomic->command;
+    return transaction() != nullptr ? &transaction()->command : nullptr;
   }
   const std::string& key() const {
     return std::visit([](const auto& asked) -> const std::string& { return asked.key; }, request);
@@ -66,8 +87,6 @@ struct Command {
     const auto* const causal = as<CausalPutRequest>();
     return causal != nullptr ? causal->kept_flush : UINT64_MAX;
   }
-  // Whether it stands behind `before` in one pipeline, if they are neighbours in a line.
-  bool follows(const Command& before) const { return pipeline != 0 && pipeline == before.pipeline; }
   // It writes the same whatever the key holds, unless that is causal or an intent.
   bool is_unconditional() const {
     const auto* const put = as<PutRequest>();
@@ -77,30 +96,36 @@ struct Command {
   bool is_blind() const { return is_unconditional() && !as<PutRequest>()->tombstone; }
 };
 
-inline Command settling(std::string key, Command::Settling how = Command::Settling::kAgreed) {
-  return {.request = GetRequest{std::move(key), {}, ValueKind::kAny}, .settling = how};
+inline Command rewrite(std::string key, Command::Rewrite how = Command::Rewrite::kUnlessAgreed) {
+  return {.request = GetRequest{std::move(key), {}, ValueKind::kAny}, .rewrite = how};
 }
 
 inline Command deletion(std::string key, Level level = {}) {
   return {.request = PutRequest{std::move(key), {}, true, {}, {}, level}};
 }
 
+// Takes its request. REQUIRES: that is a client's.
+inline ReturnedReply returned(Command& command) {
+  return std::visit(
+      []<typename Kind>(Kind& asked) {
+        ReturnedReply reply;
+        if constexpr (std::is_same_v<Kind, SharedTransaction>)
+          reply.request = std::make_shared<Request>(*asked.request);
+        if constexpr (std::is_constructible_v<Request, Kind>)
+          reply.request = std::make_shared<Request>(std::move(asked));
+        return reply;
+      },
+      command.request);
+}
+
 // What has come of a command.
 struct Outcome {
-  std::optional<Reply> reply{};
-  // Without a reply: it goes on as a write or a transaction, or back to whoever has sent it.
-  enum class Way : uint8_t { kDone, kNeedsBallot, kNeedsKeys, kReturned } way = Way::kDone;
-  bool is_steady = false;  // as in ReadGroup
+  std::optional<Reply> reply{};  // none: it goes back to whoever has sent it
+  bool needs_keys = false;       // or goes on as a transaction
 
   bool is_large() const { return reply && std::holds_alternative<LargeReply>(*reply); }
   // It has not happened yet, and will later.
   bool is_obstructed() const { return !reply || is_large(); }
-  const ErrorReply* error() const { return reply ? std::get_if<ErrorReply>(&*reply) : nullptr; }
-};
-
-struct CommandOutcome {
-  Command command;
-  Outcome outcome;
 };
 
 }  // namespace torc::node

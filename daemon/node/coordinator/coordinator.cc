@@ -2,18 +2,42 @@
 
 #include <algorithm>
 #include <cassert>
+#include <ranges>
+#include <set>
 
 #include "daemon/node/base/key_hash.h"
-#include "daemon/node/coordinator/request_rules.h"
 #include "daemon/node/values/steps.h"
 #include "storage/fixed_bytes.h"
 #include "storage/placed_keys.h"
 
 namespace torc::node {
+namespace {
 
-using Mode = Attempt::Mode;
+using Mode = Batch::Mode;
+using Sharing = Command::Sharing;
 
-// Rounds count from a random number on, so that a reply from before a restart matches none.
+constexpr size_t kCommandsMax = 1024;  // on one key
+// Of transactions that run together. The more keys, the likelier one of them makes all wait. Those
+// that would wait for each other anyway can have more.
+constexpr size_t kTransactionsMax = 256;
+constexpr size_t kSharedKeysMax = 48;
+constexpr size_t kRelatedKeysMax = 1024;
+// That transactions read at one time. Each brings a value of up to kSmallBytesMax.
+constexpr size_t kTransactionKeysMax = 4 * Rounds::kOpenMax;
+
+bool runs_script(const Batch& batch) {
+  return std::ranges::any_of(batch.commands,
+                             [](const Command& command) { return has_script(*command.steps()); });
+}
+
+// Transactions have lines of their own, and so do writes that wait for more than a majority: neither
+// is to hold up the others. Never 0.
+uint64_t line_of(std::string_view key, bool is_transaction, bool is_strict) {
+  return KeyHash()(key) << 2 | (is_transaction ? 1 : is_strict ? 2 : 3);
+}
+
+}  // namespace
+
 Coordinator::Coordinator(Runtime& runtime, const ClusterState& cluster, const TimeState& time,
                          const HealthState& health, const DiskState& disk, ClockKeeper& clock,
                          const ExpiryClock& expiry, Links& links, Redialer& redialer,
@@ -22,74 +46,116 @@ Coordinator::Coordinator(Runtime& runtime, const ClusterState& cluster, const Ti
       cluster_(cluster),
       health_(health),
       hooks_(hooks),
-      context_{runtime,
-               cluster,
-               time,
-               disk,
-               clock,
-               expiry,
-               links,
-               redialer,
-               stand_ins,
-               missed,
-               [this](uint32_t slot) { settle(slot); },
-               runtime.env.random() >> (Attempt::kSlotBits + 1)} {}
+      context_{runtime, cluster, time, disk, clock, expiry, links, redialer, stand_ins, missed,
+               [this](Command&& command, InnerRequests::Then then) {
+                 command.id = runtime_.inner.expect(std::move(then));
+                 run(std::move(command));
+               }} {}
+
+// ---- From commands to batches
 
 void Coordinator::run(Command&& command) {
   if (!admit(command)) return;
   const Mode mode = mode_of(command);
-  add(std::move(command), mode);
+  std::vector<Command> one;
+  one.push_back(std::move(command));
+  enter(std::move(one), mode);
 }
 
-bool Coordinator::serve_requesters() {
-  if (context_.finished.empty() && context_.begun.empty()) return false;
-  finishing_.swap(context_.finished);
-  for (auto& [requester, place, result] : finishing_) {
-    auto* const grant = std::get_if<Grant>(&result);
-    grant != nullptr ? requester->on_grant(place, *grant)
-                     : requester->on_outcome(place, std::get<Outcome>(result));
+void Coordinator::run_pipeline(std::vector<Command> commands) {
+  std::erase_if(commands, [this](Command& command) { return !admit(command); });
+  if (commands.empty()) return;
+  const size_t size = count_alike(commands);
+  for (Command& command : std::span(commands).subspan(size)) {
+    on_answered(command);
+    runtime_.reply(command.id, returned(command));
   }
-  finishing_.clear();
-  beginning_.swap(context_.begun);
-  for (Command& command : beginning_) run(std::move(command));
-  beginning_.clear();
-  return true;
+  commands.erase(commands.begin() + static_cast<std::ptrdiff_t>(size), commands.end());
+  const Command& first = commands.front();
+  const Mode mode = mode_of(first);
+  if (first.transaction() != nullptr ||
+      (!is_weak(first.level(), *cluster_.view) && runtime_.keeps(Rule::kHoldAll))) {
+    for (uint32_t place = 0; place < size; ++place) commands[place].place = place;
+    return enter(std::move(commands), mode);
+  }
+  for (Command& command : commands) {
+    --commands_;
+    run(std::move(command));
+  }
+}
+
+size_t Coordinator::count_alike(std::span<const Command> commands) const {
+  const Command& first = commands.front();
+  const Level level = first.level();
+  const bool only_reads = mode_of(first) == Mode::kRead;
+  // Below a majority only the commands on one key keep their order.
+  const bool is_unordered = is_weak(level, *cluster_.view) || !runtime_.keeps(Rule::kHoldAll);
+  std::set<std::string_view> keys;
+  size_t named = 0;
+  const auto is_alike = [&](const Command& command) {
+    if (command.level() != level || (only_reads && mode_of(command) != Mode::kRead)) return false;
+    const TransactionRequest* const request = command.transaction();
+    if (request == nullptr) return only_reads || !is_unordered || keys.insert(command.key()).second;
+    named += request->keys.size();
+    return &command == &first || (std::min(first.sharing, command.sharing) != Sharing::kNone &&
+                                  named <= kRelatedKeysMax && &command < &first + kTransactionsMax);
+  };
+  return static_cast<size_t>(std::ranges::find_if_not(commands, is_alike) - commands.begin());
 }
 
 bool Coordinator::admit(Command& command) {
   if (command.deadline == Instant())
     command.deadline = runtime_.now.at + request_timeout(*cluster_.view);
   if (command.level().kind == Level::kLinear) command.set_level({});
+  if (auto refusal = refusal_of(command)) {
+    runtime_.answer(command.id, *std::move(refusal));
+    return false;
+  }
   if (auto* const heal = std::get_if<HealRequest>(&command.request)) {
     // They serve no reads, for as long as it takes an operator to decide.
     for (const NodeId doubtful : health_.doubtful_members) {
       if (doubtful != heal->member) heal->left_out.push_back(doubtful);
     }
+    return true;
   }
-  auto refusal = refusal_of(command);
-  if (!refusal) return true;
-  command.requester != nullptr ? context_.pass_on(command, {*std::move(refusal)})
-                               : runtime_.answer(command.id, *std::move(refusal));
-  return false;
+  if (const TransactionRequest* const request = command.transaction()) {
+    size_t bytes = 0;
+    for (const pb::AtomicStep& step : request->command.steps()) bytes += step.value().size();
+    const size_t keys = request->keys.size();
+    command.deadline +=
+        4 * carrying_time(bytes) + Batch::kTimePerKey * (keys >= Rounds::kOpenMax ? keys : 0);
+    const bool is_small = keys <= kSharedKeysMax && bytes <= kSmallBytesMax;
+    command.sharing = is_small && command.level() == Level() ? Sharing::kAny : Sharing::kNone;
+  }
+  ++commands_;
+  return true;
 }
 
 Mode Coordinator::mode_of(const Command& command) const {
   if (command.as<GetRequest>() != nullptr || command.as<HealRequest>() != nullptr)
-    return command.settling == Command::Settling::kNone ? Mode::kRead : Mode::kWrite;
-  if (const auto* const ask = command.as<AskRequest>())
-    return ask->lease == Duration() ? Mode::kRead : Mode::kWrite;
-  if (command.as<StoreRequest>() != nullptr) return Mode::kStore;
-  if (const auto* const atomic = command.as<AtomicRequest>())
-    return only_reads(atomic->command) ? Mode::kRead : Mode::kWrite;
+    return command.rewrite == Command::Rewrite::kNone ? Mode::kRead : Mode::kWrite;
+  if (const TransactionRequest* const request = command.transaction()) {
+    const auto is_watched = [](const auto& key) { return key.watch.is_watched(); };
+    const bool writes = !only_reads(request->command) || std::ranges::any_of(request->keys, is_watched);
+    return writes && !request->keys.empty() ? Mode::kWrite : Mode::kRead;
+  }
+  if (command.steps() != nullptr) return only_reads(*command.steps()) ? Mode::kRead : Mode::kWrite;
   const bool needs_no_record =
       command.is_unconditional() || command.as<CausalPutRequest>() != nullptr;
   return needs_no_record && is_weak(command.level(), *cluster_.view) ? Mode::kWeak : Mode::kWrite;
 }
 
 std::optional<ErrorReply> Coordinator::refusal_of(const Command& command) const {
-  if (storage::plain_name(command.key()).size() > kKeyBytesMax &&
-      !storage::is_page_key(command.key()))
+  if (const TransactionRequest* const request = command.transaction()) {
+    for (const TransactionRequest::Key& key : request->keys) {
+      if (auto refusal = refusal_of_level(runtime_, cluster_, key.name, request->level))
+        return refusal;
+    }
+  }
+  if (const std::string& key = command.key(); key.size() > kKeyBytesMax &&
+      storage::plain_name(key).size() > kKeyBytesMax && !storage::is_page_key(key)) {
     return long_key_error();
+  }
   if (const auto* const put = command.as<PutRequest>(); put && put->value.size() > kValueBytesMax) {
     return ErrorReply{ErrorReply::kTooBig,
                       "a value has at most " + std::to_string(kValueBytesMax) + " bytes"};
@@ -103,95 +169,205 @@ std::optional<ErrorReply> Coordinator::refusal_of(const Command& command) const 
   return std::nullopt;
 }
 
-// One that waits for more than a majority must not hold up the others.
-uint64_t Coordinator::line_of(Command& command) const {
-  const bool is_strict = exceeds_majority(command.level(), *cluster_.view);
-  if (!is_strict) command.set_level({});
-  return KeyHash()(command.key()) << 2 | 2 | uint64_t{is_strict};
+void Coordinator::on_answered(Command& command) {
+  command.is_answered = true;
+  commands_ -= command.as<HealRequest>() == nullptr ? 1 : 0;
 }
 
-void Coordinator::add(Command&& command, Mode mode) {
-  uint32_t slot = 0;
-  // A transaction has a ballot of its own, and waits at the owners.
-  if (mode != Mode::kWrite || command.as<AskRequest>() != nullptr) {
-    slot = take_slot();
+// ---- Lines
+
+void Coordinator::enter(std::vector<Command> commands, Mode mode, Batch::Past past,
+                        const Batch* ahead) {
+  Batch& batch = batches_.emplace_back(*this, std::move(commands), mode, std::move(past));
+  batch.self = std::prev(batches_.end());
+  heals_ += batch.is_heal() ? 1 : 0;
+  for (uint32_t i = 0; i < batch.commands.size(); ++i)
+    batch.commands[i].row = mode == Mode::kRead ? i : 0;
+  if (mode == Mode::kWrite && !batch.is_heal()) enter_lines(batch, ahead);
+  batch.behind == 0 ? make_ready(batch) : batch.wait();
+}
+
+void Coordinator::enter_lines(Batch& batch, const Batch* ahead) {
+  std::vector<Command>& commands = batch.commands;
+  batch.lines.reserve(commands.size());
+  if (batch.is_transaction()) {
+    for (const Command& command : commands) {
+      for (const auto& key : command.transaction()->keys)
+        stand_in_line(batch, line_of(key.name, true, false), ahead);
+    }
+    return;
+  }
+  const Level level = commands.front().level();
+  const bool is_strict = exceeds_majority(level, *cluster_.view);
+  std::vector<uint32_t> firsts;  // the first command of each row
+  firsts.reserve(commands.size());
+  for (uint32_t i = 0; i < commands.size(); ++i) {
+    Command& command = commands[i];
+    if (!is_strict && level != Level()) command.set_level({});
+    const uint64_t name = line_of(command.key(), false, is_strict);
+    // A pipeline waits for no key but its first, and then for that alone.
+    const auto line = i == 0 ? lines_.end() : lines_.find(name);
+    if (i == 0 || (line == lines_.end() && batch.behind == 0)) {
+      command.row = static_cast<uint32_t>(firsts.size());
+      firsts.push_back(i);
+      stand_in_line(batch, name, ahead);
+      continue;
+    }
+    command.row = line != lines_.end() && line->second.first == &batch ? line->second.row : 0;
+    if (commands[firsts[command.row]].key() != command.key()) return batch.cut(i);
+  }
+}
+
+void Coordinator::stand_in_line(Batch& batch, uint64_t name, const Batch* ahead) {
+  const auto row = static_cast<uint32_t>(batch.lines.size());
+  const auto [at, is_new] = lines_.try_emplace(name, &batch, row);
+  if (!is_new) {
+    std::list<Batch*>& waiting = at->second.waiting;
+    const bool is_next = at->second.first == ahead;
+    if (at->second.first == &batch ||
+        (!waiting.empty() && (is_next ? waiting.front() : waiting.back()) == &batch)) {
+      return;
+    }
+    waiting.insert(is_next ? waiting.begin() : waiting.end(), &batch);
+    ++batch.behind;
+  }
+  batch.lines.push_back(name);
+}
+
+void Coordinator::leave_line(Batch& batch, size_t index) {
+  const auto at = lines_.find(std::exchange(batch.lines[index], 0));
+  if (at == lines_.end()) return;
+  Line& line = at->second;
+  if (line.first != &batch) {
+    line.waiting.erase(std::ranges::find(line.waiting, &batch));
+  } else if (line.waiting.empty()) {
+    lines_.erase(at);
   } else {
-    const uint64_t line = line_of(command);
-    const auto [at, is_new] = lines_.try_emplace(line);
-    const bool joins = !is_new && attempts_[at->second].key() == command.key();
-    slot = joins ? at->second : take_slot();
-    if (is_new) {
-      at->second = slot;
-      slots_[slot].line = line;
+    line.first = line.waiting.front();
+    line.waiting.pop_front();
+    if (--line.first->behind == 0) make_ready(*line.first);
+  }
+}
+
+void Coordinator::leave_lines(Batch& batch, size_t from) {
+  for (; batch.lines.size() > from; batch.lines.pop_back()) {
+    if (batch.lines.back() != 0) leave_line(batch, batch.lines.size() - 1);
+  }
+}
+
+void Coordinator::gather(Batch& batch) {
+  if (batch.past.is_bound() || (!batch.is_transaction() && batch.lines.size() != 1)) return;
+  // NOLINTNEXTLINE(modernize-loop-convert): those that it takes bring more lines.
+  for (size_t i = 0; i < batch.lines.size(); ++i) {
+    const std::list<Batch*>& waiting = lines_.at(batch.lines[i]).waiting;
+    while (!waiting.empty() && take_over(batch, *waiting.front())) {
     }
   }
-  attempts_[slot].add(std::move(command), mode);
-  settle(slot);
 }
 
-uint32_t Coordinator::take_slot() {
-  if (free_.empty()) {
-    const auto slot = static_cast<uint32_t>(slots_.size());
-    assert(slot < 1u << Attempt::kSlotBits);
-    free_.push_back(slot);
-    slots_.emplace_back();
-    attempts_.emplace_back(context_, slot);
+// False: the two cannot run together.
+bool Coordinator::take_over(Batch& batch, Batch& other) {
+  const Command& first = batch.commands.front();
+  const Command& next = other.commands.front();
+  const size_t size = batch.commands.size() + other.commands.size();
+  const Sharing sharing = std::min(first.sharing, next.sharing);
+  if (sharing == Sharing::kNone || other.past.is_bound() || first.level() != next.level())
+    return false;
+  if (batch.is_transaction()) {
+    const size_t keys = batch.lines.size() + other.lines.size() - other.behind;
+    const auto is_next_in = [&](uint64_t name) {
+      const Line& line = lines_.at(name);
+      return line.first == &other || (line.first == &batch && line.waiting.front() == &other);
+    };
+    const bool is_stranger = batch.has_strangers || other.behind == 0;
+    const bool has_same_keys = keys == batch.lines.size() && keys == other.lines.size();
+    // A slow script is to hold up only its own keys.
+    if (size > kTransactionsMax || keys > (is_stranger ? kSharedKeysMax : kRelatedKeysMax) ||
+        (sharing == Sharing::kSameKeys && !has_same_keys) ||
+        !std::ranges::all_of(other.lines, is_next_in) ||
+        (is_stranger && (runs_script(other) || runs_script(batch)))) {
+      return false;
+    }
+    batch.has_strangers = is_stranger;
+    for (uint64_t& name : other.lines) {
+      Line& line = lines_.at(name);
+      if (line.first != &other) continue;
+      line.first = &batch;
+      batch.lines.push_back(std::exchange(name, 0));
+    }
+  } else if (size > kCommandsMax || first.key() != next.key()) {
+    return false;
   }
-  const uint32_t slot = free_.back();
-  free_.pop_back();
-  slots_[slot].is_used = true;
-  return slot;
+  batch.commands.append_range(other.commands | std::views::as_rvalue);
+  other.give_up_commands();
+  return true;
 }
 
-Attempt* Coordinator::attempt_of(RoundId round) {
-  const size_t slot = round & ((1u << Attempt::kSlotBits) - 1);
-  const bool is_running = round != 0 && slot < slots_.size() && attempts_[slot].round_id() == round;
-  return is_running ? &attempts_[slot] : nullptr;
+// ---- Turns
+
+void Coordinator::make_ready(Batch& batch) {
+  ready_.push_back(&batch);
+  start_soon();
 }
 
-void Coordinator::settle(uint32_t slot) {
-  look_at(slot);
-  if (!context_.need_ballot.empty() || !context_.due_groups.empty()) follow_up();
-}
-
-void Coordinator::look_at(uint32_t slot) {
-  const Attempt& attempt = attempts_[slot];
-  Slot& state = slots_[slot];
-  wake_at(state.wake_at = attempt.wake_at());
-  if (attempt.is_idle() && state.is_used) {
-    if (state.line != 0) lines_.erase(state.line);
-    state = {};
-    free_.push_back(slot);
-  }
-}
-
-void Coordinator::follow_up() {
-  if (std::exchange(is_following_up_, true)) return;
-  while (!context_.need_ballot.empty() || !context_.due_groups.empty()) {
-    for (const auto& group : std::exchange(context_.due_groups, {})) advance(*group);
-    for (Command& command : std::exchange(context_.need_ballot, {}))
-      add(std::move(command), Mode::kWrite);
-  }
-  is_following_up_ = false;
-}
-
-void Coordinator::wake_at(Instant time) {
-  if (time >= timer_at_) return;
-  runtime_.deadlines.cancel(timer_);
-  timer_ = runtime_.deadlines.set(timer_at_ = time, *this, 0);
+// At the end of the turn, so that all its commands can join.
+void Coordinator::start_soon() {
+  if (!ready_.empty() && !std::exchange(is_start_due_, true))
+    runtime_.deadlines.set(runtime_.now.at, *this, 0);
 }
 
 void Coordinator::on_deadline(uint64_t /*cookie*/) {
-  const Instant now = timer_at_ = runtime_.now.at;  // so that nothing sets the timer meanwhile
-  for (uint32_t slot = 0; slot < slots_.size(); ++slot) {
-    if (slots_[slot].wake_at > now) continue;
-    attempts_[slot].on_wake();
-    settle(slot);
+  is_start_due_ = false;
+  const std::vector<Batch*> ready = std::exchange(ready_, {});
+  for (size_t i = 0; i < ready.size(); ++i) {
+    Batch& batch = *ready[i];
+    if (batch.has_begun()) continue;
+    if (batch.is_transaction() && transaction_keys_ >= kTransactionKeysMax) {
+      batch.wait();
+      held_back_.push_back(&batch);
+      continue;
+    }
+    gather(batch);
+    if (batch.is_transaction()) {
+      // Small ones share a decision.
+      for (Batch* const other : std::span(ready).subspan(i + 1) | std::views::take(kSharedKeysMax)) {
+        if (!batch.lines.empty() && other->is_transaction() && !other->lines.empty() &&
+            !other->has_begun()) {
+          take_over(batch, *other);
+        }
+      }
+      for (const Command& command : batch.commands)
+        batch.counted_keys += command.transaction()->keys.size();
+      if (!batch.lines.empty()) batch.counted_keys = batch.lines.size();
+      transaction_keys_ += batch.counted_keys = std::min(batch.counted_keys, Rounds::kOpenMax);
+    }
+    batch.start();
   }
-  timer_at_ = kNever;
-  const Instant next = std::ranges::min(slots_, {}, &Slot::wake_at).wake_at;
-  wake_at(std::max(next, now + std::chrono::milliseconds(1)));
 }
+
+void Coordinator::on_ended(Batch& batch) {
+  assert(batch.commands.empty() && batch.lines.empty());
+  ended_.push_back(&batch);
+  if (batch.counted_keys == 0) return;
+  transaction_keys_ -= batch.counted_keys;
+  ready_.insert_range(ready_.begin(), std::exchange(held_back_, {}));
+  start_soon();
+}
+
+bool Coordinator::follow_up() {
+  const bool has_run = context_.scheduler.run();
+  if (ended_.empty()) return has_run;
+  // One may have given up before its turn.
+  for (auto* const list : {&ready_, &held_back_}) std::erase_if(*list, std::mem_fn(&Batch::has_begun));
+  for (Batch* const batch : ended_) {
+    heals_ -= batch->is_heal() ? 1 : 0;
+    batches_.erase(batch->self);
+  }
+  ended_.clear();
+  return true;
+}
+
+// ---- Events
 
 void Coordinator::on_reply(const pb::Envelope& message) {
   const pb::BatchReply& reply = message.batch_reply();
@@ -202,13 +378,14 @@ void Coordinator::on_reply(const pb::Envelope& message) {
   for (storage::FixedReader reader(reply.entries()); !reader.rest().empty();) {
     const auto head = reader.take<ReplyHead>();
     const std::string_view record = reader.take(head.kept_bytes);
-    if (!reader.is_sound()) continue;
-    if (head.status == ReplyHead::kOk) context_.stand_ins.on_stored(head.round, from);
-    Attempt* const attempt = attempt_of(head.round);
-    if (attempt == nullptr) continue;
-    attempt->on_answer(from, head, record, reply);
-    settle(head.round & ((1u << Attempt::kSlotBits) - 1));
+    if (!reader.is_sound()) break;
+    if (const auto* const open = context_.open_rows.find(head.round)) {
+      open->rounds->on_answer(*open->row, from, head, record, reply);
+    } else if (head.status == ReplyHead::kOk) {
+      context_.stand_ins.on_stored(head.round, from);
+    }
   }
+  follow_up();
 }
 
 void Coordinator::on_page(std::string_view key, std::string_view bytes) {
@@ -216,14 +393,19 @@ void Coordinator::on_page(std::string_view key, std::string_view bytes) {
                              bytes);
 }
 
+void Coordinator::on_doubt_changed() {
+  ++context_.doubts;
+  on_view_changed();
+}
+
 void Coordinator::on_liveness_changed() {
   context_.links.on_liveness_changed();
-  for_each(&Attempt::on_liveness_changed);
+  for_each_row(&Rounds::on_liveness_changed);
 }
 
 void Coordinator::on_peer_lost(const Address& peer) {
   context_.links.on_peer_lost(peer);
-  for_each([&](Attempt& attempt) { attempt.on_peer_lost(peer); });
+  for_each_row([&](Rounds& rounds, Row& row) { rounds.on_peer_lost(row, peer); });
 }
 
 }  // namespace torc::node

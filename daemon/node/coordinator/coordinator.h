@@ -1,17 +1,15 @@
-// Coordinator: runs the commands of this daemon's clients on single keys, each in an Attempt. The
-// writes of one key wait in one line, and those that wait together run together. Driven by its
-// Node, which sets the view before the first command and limits their number.
+// Coordinator: forms the commands of this daemon's clients into batches, and gives these their turn.
+// The writes of a key wait in one line, and so do its transactions; those that wait together run
+// together. Driven by its Node, which sets the view before the first command and limits their number.
 #pragma once
 
-#include <array>
 #include <cstdint>
-#include <deque>
+#include <list>
 #include <unordered_map>
-#include <utility>
 #include <vector>
 
 #include "daemon/node/base/topology_hooks.h"
-#include "daemon/node/coordinator/attempt.h"
+#include "daemon/node/coordinator/batch.h"
 
 namespace torc::node {
 
@@ -22,61 +20,66 @@ class Coordinator final : public Part {
               const ExpiryClock& expiry, Links& links, Redialer& redialer, StandIns& stand_ins,
               TopologyHooks& hooks, MissedWrites& missed);
 
-  // Without a deadline it has as long as any request. REQUIRES: fewer than 2^19 are running.
+  // Without a deadline it has as long as any request. It begins at the end of this turn.
   void run(Command&& command);
   // Runs as many of the first ones as can happen in their order at once, and returns the others.
-  void run_pipeline(std::vector<Command>& commands);
-  CoordinatorContext& context() { return context_; }
-  // Passes on what its parts have begun, and what has come of it. False: there was nothing.
-  bool serve_requesters();
+  void run_pipeline(std::vector<Command> commands);
+  // Lets the batches go on that have had news. False: there were none.
+  bool follow_up();
 
   void on_reply(const pb::Envelope& message);
   // This daemon stores it as an owner.
   void on_page(std::string_view key, std::string_view bytes);
   void on_deadline(uint64_t cookie) override;
-  void on_view_changed() { for_each(&Attempt::on_view_changed); }
-  void on_doubt_changed() { for_each(&Attempt::on_doubt_changed); }
-  void on_clock_ready() { for_each(&Attempt::on_clock_ready); }
+  void on_view_changed() { for_each_row(&Rounds::on_view_changed); }
+  // What this daemon's disk has answered so far counts no more, or others count now.
+  void on_doubt_changed();
+  void on_clock_ready() { for_each_row(&Rounds::on_clock_ready); }
   void on_liveness_changed();
   void on_peer_lost(const Address& peer);
 
-  size_t running() const { return context_.commands; }
+  // Commands without an answer, or batches that still have work; but for heals.
+  size_t running() const { return std::max(commands_, batches_.size() - heals_); }
   // A reply of this round is still of use.
-  bool awaits(RoundId round) { return attempt_of(round) != nullptr; }
+  bool awaits(RoundId round) { return context_.open_rows.find(round) != nullptr; }
+
+  // ---- For its batches
+
+  CoordinatorContext& context() { return context_; }
+  // A new one. In the lines of `ahead` it stands right behind that.
+  void enter(std::vector<Command> commands, Batch::Mode mode, Batch::Past past = {},
+             const Batch* ahead = nullptr);
+  // Moves to it the commands of those that wait for nothing else.
+  void gather(Batch& batch);
+  void leave_line(Batch& batch, size_t index);
+  void leave_lines(Batch& batch, size_t from);
+  void on_answered(Command& command);
+  void on_ended(Batch& batch);
 
  private:
-  // Apart from the attempts, so that a look at all timers is quick.
-  struct Slot {
-    Instant wake_at = kNever;
-    uint64_t line = 0;  // its key in lines_; 0: it is no line
-    bool is_used = false;
+  struct Line {
+    Batch* first;
+    uint32_t row = 0;  // of the key in that
+    std::list<Batch*> waiting{};
   };
 
   // False: it has its answer.
   bool admit(Command& command);
-  // Each returns how many of the commands it has begun.
-  size_t run_weak(std::span<Command> commands);
-  size_t run_reads(std::span<Command> commands);
-  size_t run_writes(std::span<Command> commands);
-  void advance(WriteGroup& group);
-  uint64_t line_of(Command& command) const;
-  Attempt::Mode mode_of(const Command& command) const;
+  Batch::Mode mode_of(const Command& command) const;
   // Nullopt: it may run.
   std::optional<ErrorReply> refusal_of(const Command& command) const;
-  void add(Command&& command, Attempt::Mode mode);
-  uint32_t take_slot();
-  Attempt* attempt_of(RoundId round);
-  // To be called after an attempt has had an event.
-  void settle(uint32_t slot);
-  void look_at(uint32_t slot);
-  void follow_up();
-  void wake_at(Instant time);
+  // How many of the first can be one batch, or batches side by side.
+  size_t count_alike(std::span<const Command> commands) const;
+  void enter_lines(Batch& batch, const Batch* ahead);
+  void stand_in_line(Batch& batch, uint64_t name, const Batch* ahead);
+  bool take_over(Batch& batch, Batch& other);
+  void make_ready(Batch& batch);
+  void start_soon();
   template <typename Event>
-  void for_each(Event event) {
-    for (uint32_t slot = 0; slot < slots_.size(); ++slot) {
-      if (!slots_[slot].is_used) continue;
-      std::invoke(event, attempts_[slot]);
-      settle(slot);
+  void for_each_row(Event event) {
+    for (size_t slot = 0; slot < context_.open_rows.slots(); ++slot) {
+      if (const auto* const open = context_.open_rows.at(slot))
+        std::invoke(event, *open->rounds, *open->row);
     }
   }
 
@@ -85,16 +88,15 @@ class Coordinator final : public Part {
   const HealthState& health_;
   TopologyHooks& hooks_;
   CoordinatorContext context_;
-  std::vector<Command> beginning_;  // both keep their memory
-  std::vector<CoordinatorContext::Finished> finishing_;
-  std::deque<Attempt> attempts_;  // by slot; they are used again
-  std::vector<Slot> slots_;
-  std::vector<uint32_t> free_;
-  std::unordered_map<uint64_t, uint32_t> lines_;  // slots, by a hash of the key
-  uint32_t last_pipeline_ = 0;
-  bool is_following_up_ = false;
-  Deadlines::Handle timer_ = 0;  // one for all
-  Instant timer_at_ = kNever;
+  std::list<Batch> batches_;
+  std::unordered_map<uint64_t, Line> lines_;  // by a hash of the key
+  std::vector<Batch*> ready_;                 // first in all their lines, and not begun
+  std::vector<Batch*> held_back_;             // of these: too many keys are being read
+  std::vector<Batch*> ended_;
+  size_t commands_ = 0;
+  size_t heals_ = 0;
+  size_t transaction_keys_ = 0;  // that are being read
+  bool is_start_due_ = false;
 };
 
 }  // namespace torc::node

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "daemon/node/coordinator/quorum.h"
+#include "daemon/node/owners/quorum.h"
 #include "storage/record.h"
 
 namespace torc::node {

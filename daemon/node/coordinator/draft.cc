@@ -4,8 +4,8 @@
 #include <cassert>
 #include <utility>
 
-#include "daemon/node/coordinator/causal_context.h"
-#include "daemon/node/coordinator/causal_write.h"
+#include "daemon/node/values/causal_context.h"
+#include "daemon/node/values/causal_write.h"
 #include "daemon/node/time/expiry_clock.h"
 #include "daemon/node/values/steps.h"
 #include "storage/garbage.h"
@@ -17,8 +17,6 @@ namespace {
 
 using storage::RecordView;
 
-// The commands behind so many bytes of answers wait for the next attempt.
-constexpr size_t kAnswerBytesMax = 256 << 10;
 // A write after a WATCH can have a ballot this much before it: a daemon that restarts skips 4 s.
 constexpr uint64_t kClockLag = storage::Hlc::from_ms(10'000);
 
@@ -29,79 +27,100 @@ std::string siblings_of(const RecordView& record) {
   return shown.encode();
 }
 
-}  // namespace
-
 Outcome wrong_type(bool is_causal) {
   return {ErrorReply{ErrorReply::kWrongType, wrong_type_text(is_causal)}};
 }
+
+}  // namespace
 
 ErrorReply too_many_pages() {
   return {ErrorReply::kTooBig, "it would read more than " + std::to_string(PageSet::kUsedMax) +
                                    " pages of large collections: name fewer elements at once"};
 }
 
-Keyspace keyspace_for(std::span<Key> keys, const RunFacts& facts) {
-  Keyspace keyspace{
-      .keys = keys,
-      .now_ms = facts.past_ms,
-      .margin_ms = std::max(facts.begin_ms.value_or(0), facts.past_ms) - facts.past_ms,
-      .is_hurried = !facts.may_take_long};
-  keyspace.pages = facts.pages;
-  keyspace.limits = facts.limits;
+Keyspace run_steps(const pb::AtomicCommand& command, std::span<Key> keys, uint64_t past_ms,
+                   bool knows_time, Effort& effort, Run& run, AtomicReply& reply) {
+  Keyspace keyspace{.keys = keys,
+                    .now_ms = past_ms,
+                    .margin_ms = std::max(run.begin_ms.value_or(0), past_ms) - past_ms,
+                    .is_hurried = !effort.may_take_long};
+  keyspace.pages = &effort.pages;
+  keyspace.limits = run.limits;
+  reply.outcome = apply(command, keyspace);
+  effort.work += keyspace.work;
+  effort.answer_bytes += keyspace.answer_bytes();
+  if ((keyspace.has_read_time && !knows_time) || (keyspace.has_begun_lifetime && !run.begin_ms))
+    run.need = Run::Need::kTime;
+  if (keyspace.is_cut_short) run.need = Run::Need::kThread;
   return keyspace;
 }
 
-void note_needs(const Keyspace& keyspace, const RunFacts& facts, Run& run) {
-  if ((keyspace.has_read_time && !facts.knows_time) ||
-      (keyspace.has_begun_lifetime && !facts.begin_ms)) {
-    run.need = Run::Need::kTime;
-  }
-  if (keyspace.is_cut_short) run.need = Run::Need::kThread;
+Outcome read_outcome(const GetRequest& request, Copy&& copy, const KeyRun& key, const Run& run) {
+  const RecordView record = copy.view();
+  const bool is_found = record.is_live(key.past_ms);
+  const bool is_causal = record.has_siblings();
+  if (is_found && !takes(request.wanted, is_causal)) return wrong_type(is_causal);
+  if (is_found && request.bytes_max != 0 && copy.bytes > request.bytes_max)
+    return {LargeReply{copy.bytes}};
+  if (request.wanted == ValueKind::kCausal) return {causal_reply(request.key, record, key.past_ms)};
+  GetReply reply{
+      .found = is_found,
+      .record = {},
+      .value_offset = is_found ? copy.record.size() - record.value.size() : 0,
+      .expires_at_ms = static_cast<int64_t>(is_causal ? record.expires_at() : record.expiry_ms),
+      .now_ms = static_cast<int64_t>(run.begin_ms.value_or(0)),
+      .version = record.version,
+      .type = is_causal ? ValueType::kCausal : record.type,
+      .changed = KeyLog::of(record).changed,
+      .read_at = run.clock,
+      .flush = key.flush};
+  reply.record = std::move(copy.record);
+  return {std::move(reply)};
 }
 
-Draft::Draft(std::string_view key, const Copy& base, const RunFacts& facts, Run& run)
+Draft::Draft(KeyRun& key, Effort& effort, Run& run)
     : key_(key),
-      base_(base),
-      facts_(facts),
+      effort_(effort),
       run_(run),
-      record_(base.view()),
-      log_(KeyLog::of(record_, facts.purged)),
-      has_value_(base.is_whole()),
+      record_(key.base.view()),
+      log_(KeyLog::of(record_, key.purged)),
+      has_value_(key.base.is_whole()),
       is_causal_(record_.has_siblings()),
-      must_store_(facts.must_store),
+      must_store_(key.must_store),
       // Else two checkpoints of different roots could write the same pages, and the first yet win.
-      may_checkpoint_(facts.ballot &&
-                      (facts.is_agreed || !facts.rules.keeps(Rule::kCheckpointAgreed))) {
+      may_checkpoint_(key.ballot && (key.is_agreed || !run.rules.keeps(Rule::kCheckpointAgreed))) {
   assert(record_.lock.empty());
-  run.alive_until = record_.expires_at();
+  key.record.clear();
+  key.is_intent = key.has_effect = key.needs_checkpoint = false;
+  key.alive_until = record_.expires_at();
   record_.old.reset();
   if (!record_.version || (is_causal_ && !record_.tombstone)) remove();
   if (!record_.causal.empty()) {
     storage::CausalValue causal = *storage::CausalValue::parse(record_.causal);
-    if (facts.is_agreed) causal.trim_log();
+    if (key.is_agreed) causal.trim_log();
     set_causal(std::move(causal));
   }
   expire();
-  if (!storage::is_key(record_)) run.alive_until = 0;
+  if (!storage::is_key(record_)) key.alive_until = 0;
   // An owner whose time is ahead has shed it, and another may yet have the bytes.
   if (record_.is_shed) run.need = Run::Need::kTime;
 }
 
 Outcome Draft::run(const Command& command) {
   if (command.as<GetRequest>() != nullptr) {
-    is_fenced_ |= command.settling == Command::Settling::kFence;
+    is_fenced_ |= command.rewrite == Command::Rewrite::kFence;
     must_store_ |= is_fenced_;
-    if (command.settling != Command::Settling::kNone) {
+    if (command.rewrite != Command::Rewrite::kNone) {
       checkpoint();
       apply_dead_log();
     }
     return get(command);
   }
   if (command.as<HealRequest>() != nullptr) {
-    if (can_trim(base_.view(), facts_.closed_by_all)) raise_horizon();
+    if (can_trim(key_.base.view(), key_.closed_by_all)) raise_horizon();
     return {IntegerReply{}};
   }
-  if (command.kept_flush() < facts_.flush) return {PutReply{}};
+  if (command.kept_flush() < key_.flush) return {PutReply{}};
   if (!command.is_blind()) need_time_for(record_.expiry_ms);
   if (const auto* const causal = command.as<CausalPutRequest>()) return put(*causal);
   if (const auto* const atomic = command.as<AtomicRequest>())
@@ -109,34 +128,37 @@ Outcome Draft::run(const Command& command) {
   if (is_causal_) {
     if (!command.is_unconditional() || command.is_blind()) return wrong_type(true);
     replace_siblings({});
-    note_write(true, facts_.ballot.hlc);
-    return {PutReply{.existed = true, .version = facts_.ballot}};
+    note_write(true, key_.ballot.hlc);
+    return {PutReply{.existed = true, .version = key_.ballot}};
   }
   if (command.commits != 0) {
     if (log_.base == command.commits) return {PutReply{}};
     if (log_.forgotten >= command.commits)
       return {ErrorReply{ErrorReply::kTimeout, "outcome unknown: the decision is forgotten"}};
-    if (base_.bytes != 0 || is_fenced_) return {PutReply{.existed = true}};
+    if (key_.base.bytes != 0 || is_fenced_) return {PutReply{.existed = true}};
   }
   return put(*command.as<PutRequest>());
 }
 
-bool Draft::has_done_enough() const {
-  // A checkpoint pushes only so much down, so a root that is behind gets one for each command.
+bool Draft::is_behind() const {
   constexpr size_t kBacklogBytesMax = 1 << 20;
-  const bool is_behind = run_.has_effect && record_.value.size() > kBacklogBytesMax &&
-                         needs_checkpoint() && storage::generation_of(record_.value) != 0;
-  return is_behind || answer_bytes_ > kAnswerBytesMax ||
-         (facts_.pages != nullptr && facts_.pages->has_used_enough()) ||
-         work_ > (facts_.may_take_long ? kWorkMax : kQuickWorkMax);
+  return key_.has_effect && record_.value.size() > kBacklogBytesMax && needs_checkpoint() &&
+         storage::generation_of(record_.value) != 0;
 }
 
-std::string Draft::finish() {
-  if (!facts_.ballot || (!run_.has_effect && !must_store_)) return {};
-  if (!has_value_) run_.need = Run::Need::kValue;
-  if (run_.need != Run::Need::kNothing) return {};
-  if (needs_checkpoint() && storage::generation_of(record_.value) == 0 && !write_pages()) return {};
-  return encode();
+void Draft::finish() {
+  if (!key_.ballot || (!key_.has_effect && !must_store_)) return;
+  need_value();
+  if (run_.need != Run::Need::kNothing) return;
+  if (needs_checkpoint() && storage::generation_of(record_.value) == 0 && !write_pages()) return;
+  key_.record = encode();
+  key_.needs_checkpoint = needs_checkpoint();
+}
+
+void Draft::need_value() {
+  if (has_value_) return;
+  key_.lacks_value = true;
+  run_.need = Run::Need::kValue;
 }
 
 // ---- Large collections
@@ -148,7 +170,7 @@ bool Draft::needs_checkpoint() const {
 
 void Draft::checkpoint() {
   if (!std::exchange(may_checkpoint_, false) || !needs_checkpoint() ||
-      record_.value.data() + record_.value.size() != base_.record.data() + base_.record.size()) {
+      record_.value.data() + record_.value.size() != key_.base.record.data() + key_.base.record.size()) {
     return;
   }
   if (storage::generation_of(record_.value) != 0) must_store_ |= write_pages();
@@ -156,11 +178,11 @@ void Draft::checkpoint() {
 
 bool Draft::write_pages() {
   constexpr size_t kQuickRootBytesMax = 64 << 10;
-  if (!facts_.may_take_long && record_.value.size() > kQuickRootBytesMax) {
+  if (!effort_.may_take_long && record_.value.size() > kQuickRootBytesMax) {
     run_.need = Run::Need::kThread;
     return false;
   }
-  auto root = facts_.pages->checkpoint(key_, record_.value);
+  auto root = effort_.pages.checkpoint(key_.name, record_.value);
   if (!root) {
     run_.error = {ErrorReply::kError,
                   "the stored collection is damaged: " + root.error().message()};
@@ -176,15 +198,15 @@ bool Draft::write_pages() {
 Key Draft::key() {
   need_time_for(record_.expiry_ms);
   if (!record_.tombstone)
-    return {.name = key_, .state = {std::string(record_.value), record_.expiry_ms, record_.type}};
-  if (!is_causal_) return {.name = key_};
-  return {.name = key_, .state = {siblings_of(record_), record_.expires_at(), ValueType::kCausal}};
+    return {.name = key_.name, .state = {std::string(record_.value), record_.expiry_ms, record_.type}};
+  if (!is_causal_) return {.name = key_.name};
+  return {.name = key_.name, .state = {siblings_of(record_), record_.expires_at(), ValueType::kCausal}};
 }
 
-std::string Draft::intend(Key changed, std::string_view decision) {
-  assert(has_value_ && facts_.ballot);
+void Draft::intend(Key changed) {
+  assert(has_value_ && key_.ballot);
   const std::string kept = std::move(value_);  // after a checkpoint
-  const std::string log_before = log_.encode(facts_.ballot, false);
+  const std::string log_before = log_.encode(key_.ballot, false);
   RecordView before = record_;
   if (!kept.empty()) before.value = kept;
   const std::string causal_before(record_.causal);
@@ -192,37 +214,39 @@ std::string Draft::intend(Key changed, std::string_view decision) {
   before.log = log_before;
 
   set(std::move(changed.state));
-  if (changed.key_of_pages() != key_ && storage::is_collection(record_.type) &&
+  if (changed.key_of_pages() != key_.name && storage::is_collection(record_.type) &&
       storage::generation_of(record_.value) != 0) {
-    auto root = facts_.pages->copy(changed.key_of_pages(), key_, record_.value);
-    if (!root) return {};
+    auto root = effort_.pages.copy(changed.key_of_pages(), key_.name, record_.value);
+    if (!root) return;
     record_.value = value_ = *std::move(root);
   }
-  if (needs_checkpoint() && storage::generation_of(record_.value) == 0 && !write_pages()) return {};
-  log_.changed = log_.made = facts_.ballot.hlc;
-  const std::string log_after = log_.encode(facts_.ballot, false);
+  if (needs_checkpoint() && storage::generation_of(record_.value) == 0 && !write_pages()) return;
+  log_.changed = log_.made = key_.ballot.hlc;
+  const std::string log_after = log_.encode(key_.ballot, false);
   RecordView after = record_;
-  after.version = facts_.ballot;
+  after.version = key_.ballot;
   after.log = log_after;
-  after.flush = facts_.flush;
-  return storage::encode_intent(before, after, decision);
+  after.flush = key_.flush;
+  key_.record = storage::encode_intent(before, after, run_.decision);
+  key_.is_intent = true;
+  key_.needs_checkpoint = needs_checkpoint();
 }
 
 // ---- Commands
 
 std::string Draft::encode() const {
-  if (facts_.is_weak && !record_.causal.empty())
+  if (run_.is_weak && !record_.causal.empty())
     return storage::encode({.version = storage::kNeverWritten,
                             .tombstone = true,
                             .causal = record_.causal,
-                            .flush = facts_.flush});
-  const std::string log = !facts_.is_blind
-                              ? log_.encode({facts_.ballot.hlc, facts_.writer}, run_.has_effect)
-                              : std::string(facts_.is_weak ? kWeakLog : "");
+                            .flush = key_.flush});
+  const std::string log = !key_.is_blind
+                              ? log_.encode({key_.ballot.hlc, run_.writer}, key_.has_effect)
+                              : std::string(run_.is_weak ? kWeakLog : "");
   RecordView record = record_;
-  record.version = facts_.ballot;
+  record.version = key_.ballot;
   record.log = log;
-  record.flush = facts_.flush;
+  record.flush = key_.flush;
   return storage::encode(record);
 }
 
@@ -251,7 +275,7 @@ void Draft::set(AtomicState state) {
 
 // The end of a value is written down: else a renewal that one owner holds could bring it back.
 void Draft::expire() {
-  if (record_.expiry_ms == 0 || record_.expiry_ms > facts_.past_ms) return;
+  if (record_.expiry_ms == 0 || record_.expiry_ms > key_.past_ms) return;
   if (is_causal_ &&
       storage::CausalValue::parse(record_.causal)->lifts_lifetime(log_.made, record_.expiry_ms)) {
     record_.expiry_ms = 0;
@@ -263,25 +287,25 @@ void Draft::expire() {
     causal.siblings.clear();
     set_causal(std::move(causal));
   }
-  must_store_ |= facts_.rules.keeps(Rule::kEndIsWritten);
+  must_store_ |= run_.rules.keeps(Rule::kEndIsWritten);
 }
 
 void Draft::need_time_for(uint64_t expiry_ms) {
-  if (expiry_ms > facts_.past_ms && !facts_.knows_time) run_.need = Run::Need::kTime;
+  if (expiry_ms > key_.past_ms && !key_.knows_time) run_.need = Run::Need::kTime;
 }
 
 void Draft::note_write(bool has_changed, uint64_t made) {
-  run_.has_effect = true;
+  key_.has_effect = true;
   log_.made = made;
-  if (has_changed) log_.changed = facts_.ballot.hlc;
+  if (has_changed) log_.changed = key_.ballot.hlc;
 }
 
-// All commands of an attempt wait at the same time, so a read can count as the first, unless it
+// All commands of a batch wait at the same time, so a read can count as the first, unless it
 // has a place in a pipeline, or is to tell what stays.
 Outcome Draft::get(const Command& command) {
-  if ((command.place == 0 && command.settling == Command::Settling::kNone) || !run_.has_effect)
-    return get(command, base_);
-  if (!has_value_) run_.need = Run::Need::kValue;
+  if ((command.place == 0 && command.rewrite == Command::Rewrite::kNone) || !key_.has_effect)
+    return get(command, key_.base);
+  need_value();
   Copy present{encode()};
   present.bytes = present.record.size();
   return get(command, present);
@@ -292,37 +316,40 @@ Outcome Draft::get(const Command& command, const Copy& copy) {
   need_time_for(stored.expires_at());
   const size_t bytes_max = command.as<GetRequest>()->bytes_max;
   const bool is_shown =
-      stored.is_live(facts_.past_ms) && (bytes_max == 0 || copy.bytes <= bytes_max);
-  if (is_shown && !copy.is_whole()) run_.need = Run::Need::kValue;
+      stored.is_live(key_.past_ms) && (bytes_max == 0 || copy.bytes <= bytes_max);
+  if (is_shown && !copy.is_whole()) {
+    key_.lacks_value = true;
+    run_.need = Run::Need::kValue;
+  }
   if (run_.need != Run::Need::kNothing) return {};
   const size_t kept = copy.record.size() - (is_shown ? 0 : stored.value.size());
-  answer_bytes_ += kept;
-  return read_outcome(command, {copy.record.substr(0, kept), copy.bytes}, facts_);
+  effort_.answer_bytes += kept;
+  return read_outcome(*command.as<GetRequest>(), {copy.record.substr(0, kept), copy.bytes}, key_, run_);
 }
 
 Outcome Draft::put(const PutRequest& request) {
-  PutReply reply{.existed = !record_.tombstone, .version = facts_.ballot};
-  uint64_t made = facts_.ballot.hlc;
+  PutReply reply{.existed = !record_.tombstone, .version = key_.ballot};
+  uint64_t made = key_.ballot.hlc;
   if (request.kept_under) {
     made = request.kept_under->hlc;
     // Nobody knows any more whether the key was deleted since (repair/handoff.h).
     if (log_.made == 0 && made <= log_.forgotten) {
       if (!request.written_at_ms) return {reply};
-      if (facts_.may_be_out)
+      if (run_.may_be_out)
         return {ErrorReply{ErrorReply::kUnavailable, "this daemon may be out"}};
     }
   } else if (request.written_at_ms) {
     made = std::min(made, storage::Hlc::from_ms(*request.written_at_ms + 1) - 1);
   }
   if ((request.kept_under || request.written_at_ms) && log_.made >= made) return {reply};
-  if (request.expires_in_ms > 0 && !facts_.begin_ms) run_.need = Run::Need::kTime;
+  if (request.expires_in_ms > 0 && !run_.begin_ms) run_.need = Run::Need::kTime;
   // The deletion of nothing is stored, too: an older write may yet be handed over.
   note_write(!request.tombstone || reply.existed, made);
   if (request.tombstone) {
     remove();
   } else {
     set(request.value,
-        request.expires_in_ms   ? expiry_in(*request.expires_in_ms, facts_.begin_ms.value_or(0))
+        request.expires_in_ms   ? expiry_in(*request.expires_in_ms, run_.begin_ms.value_or(0))
         : request.expires_at_ms ? expiry_at(*request.expires_at_ms)
                                 : 0,
         ValueType::kString);
@@ -333,21 +360,21 @@ Outcome Draft::put(const PutRequest& request) {
 
 Outcome Draft::put(const CausalPutRequest& request) {
   if (!record_.tombstone) return wrong_type(false);
-  auto updates = updates_of(request, facts_.ballot, dots_, facts_.is_weak);
+  auto updates = updates_of(request, key_.ballot, dots_, run_.is_weak);
   if (!updates) return {updates.error()};
   storage::CausalValue causal = take_causal();
-  if (request.is_stale && updates->front().dot.hlc <= std::max(causal.horizon, facts_.purged))
+  if (request.is_stale && updates->front().dot.hlc <= std::max(causal.horizon, key_.purged))
     return {PutReply{}};
   const auto written = write_causal(request, *updates, causal);
   if (!written) return {written.error()};
   if (!written->warning.empty()) run_.warning = written->warning;
   dots_ += static_cast<uint32_t>(request.values.size());
-  if (facts_.is_weak) causal = {.log = {.updates = *std::move(updates)}};
+  if (run_.is_weak) causal = {.log = {.updates = *std::move(updates)}};
   if (written->has_added) record_.expiry_ms = 0;
   const std::string before(record_.causal);
   set_causal(std::move(causal));
-  if (record_.causal != before) note_write(true, facts_.ballot.hlc);
-  return {PutReply{.existed = written->has_replaced, .version = facts_.ballot}};
+  if (record_.causal != before) note_write(true, key_.ballot.hlc);
+  return {PutReply{.existed = written->has_replaced, .version = key_.ballot}};
 }
 
 storage::CausalValue Draft::take_causal() {
@@ -362,7 +389,7 @@ void Draft::set_causal(storage::CausalValue value) {
   record_.causal = causal_ = value.encode();
   is_causal_ = !value.current().empty();
   if (record_.tombstone && !is_causal_) record_.expiry_ms = 0;
-  work_ += causal_.size() / kBytesPerWork;
+  effort_.work += causal_.size() / kBytesPerWork;
 }
 
 void Draft::replace_siblings(std::string_view siblings) {
@@ -372,14 +399,14 @@ void Draft::replace_siblings(std::string_view siblings) {
     causal.siblings.clear();
     storage::CausalValue given = *storage::CausalValue::parse(siblings);
     for (auto& sibling : given.siblings)
-      causal.write({}, storage::dot_of(facts_.ballot, dots_++, false), std::move(sibling.value));
+      causal.write({}, storage::dot_of(key_.ballot, dots_++, false), std::move(sibling.value));
   }
   set_causal(std::move(causal));
 }
 
 // Its values go when a majority holds this record; only then can the key be purged.
 void Draft::apply_dead_log() {
-  if (is_causal_ || !storage::logs_a_value(base_.view())) return;
+  if (is_causal_ || !storage::logs_a_value(key_.base.view())) return;
   set_causal(take_causal());
   must_store_ = true;
 }
@@ -387,7 +414,7 @@ void Draft::apply_dead_log() {
 // The log is trimmed up to there by the next write that finds this record with a majority.
 void Draft::raise_horizon() {
   storage::CausalValue causal = take_causal();
-  causal.horizon = std::max(causal.horizon, facts_.closed_by_all);
+  causal.horizon = std::max(causal.horizon, key_.closed_by_all);
   set_causal(std::move(causal));
   must_store_ = true;
 }
@@ -396,7 +423,7 @@ bool Draft::is_as_watched(const pb::AtomicCommand& command) const {
   if (command.had_value() != (is_causal_ || !record_.tombstone)) return false;
   if (log_.changed != 0) return log_.changed == command.watched_hlc();
   return command.watched_at() > log_.forgotten + kClockLag &&
-         command.watched_flush() == facts_.flush;
+         command.watched_flush() == key_.flush;
 }
 
 Outcome Draft::apply_steps(const pb::AtomicCommand& command) {
@@ -409,26 +436,23 @@ Outcome Draft::apply_steps(const pb::AtomicCommand& command) {
     reply.outcome.add_steps();
     return {std::move(reply)};
   }
-  if (!has_value_) run_.need = Run::Need::kValue;
+  need_value();
   if (record_.type != ValueType::kString && !only_reads(command)) checkpoint();
   const size_t elements = record_.type != ValueType::kString ? record_.value.size() : 0;
-  if (!facts_.may_take_long && has_value_ && takes_long(command, elements))
+  if (!effort_.may_take_long && has_value_ && takes_long(command, elements))
     run_.need = Run::Need::kThread;
   if (run_.need != Run::Need::kNothing) return {};
 
   Key changed = key();
-  Keyspace keyspace = keyspace_for({&changed, 1}, facts_);
-  const PageSet::Mark mark = facts_.pages != nullptr ? facts_.pages->mark() : PageSet::Mark();
-  reply.outcome = apply(command, keyspace);
-  work_ += keyspace.work;
-  if (facts_.pages != nullptr && facts_.pages->refuses_since(mark)) return {too_many_pages()};
-  answer_bytes_ += keyspace.answer_bytes();
-  note_needs(keyspace, facts_, run_);
-  if (!keyspace.lacking.empty()) return {.way = Outcome::Way::kNeedsKeys};
+  const PageSet::Mark mark = effort_.pages.mark();
+  const Keyspace keyspace =
+      run_steps(command, {&changed, 1}, key_.past_ms, key_.knows_time, effort_, run_, reply);
+  if (effort_.pages.refuses_since(mark)) return {too_many_pages()};
+  if (!keyspace.lacking.empty()) return {.needs_keys = true};
   if (reply.outcome.refused_bytes() > 0) return {LargeReply{reply.outcome.refused_bytes()}};
   if (changed.is_written) {
     set(std::move(changed.state));
-    note_write(true, std::min(facts_.ballot.hlc - 1, command.kept_hlc() - 1) + 1);
+    note_write(true, std::min(key_.ballot.hlc - 1, command.kept_hlc() - 1) + 1);
   }
   return {std::move(reply)};
 }

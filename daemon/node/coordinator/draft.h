@@ -13,16 +13,24 @@
 
 namespace torc::node {
 
+// What a run may spend, and has.
+struct Effort {
+  PageSet& pages;
+  bool may_take_long;
+  uint64_t work = 0;
+  size_t answer_bytes = 0;
+};
+
 class Draft {
  public:
-  // It must not be moved once it is used. REQUIRES: the base is no intent.
-  Draft(std::string_view key, const Copy& base, const RunFacts& facts, Run& run);
+  // It must not be moved once it is used.
+  Draft(KeyRun& key, Effort& effort, Run& run);
 
   Outcome run(const Command& command);
-  bool has_done_enough() const;
-  // The record; empty: nothing is to be stored.
-  std::string finish();
-  bool needs_checkpoint() const;
+  // A checkpoint pushes only so much down, so a root that is behind gets one for each command.
+  bool is_behind() const;
+  // Makes the record, if one is to be stored.
+  void finish();
 
   // ---- In a transaction
 
@@ -30,11 +38,13 @@ class Draft {
   void checkpoint();
   Key key();
   bool is_as_watched(const pb::AtomicCommand& command) const;
-  // The intent, in place of finish().
-  std::string intend(Key changed, std::string_view decision);
+  // Makes the intent, in place of finish().
+  void intend(Key changed);
   size_t value_bytes() const { return record_.value.size(); }
 
  private:
+  bool needs_checkpoint() const;
+  void need_value();
   std::string encode() const;
   void remove();
   void set(std::string_view value, uint64_t expiry_ms, ValueType type);
@@ -57,9 +67,8 @@ class Draft {
   Outcome put(const CausalPutRequest& request);
   Outcome apply_steps(const pb::AtomicCommand& command);
 
-  const std::string_view key_;
-  const Copy& base_;
-  const RunFacts& facts_;
+  KeyRun& key_;
+  Effort& effort_;
   Run& run_;
   storage::RecordView record_;  // points into the base, a command, or the two strings
   KeyLog log_;
@@ -71,15 +80,14 @@ class Draft {
   bool must_store_ = false;
   bool is_fenced_ = false;
   bool may_checkpoint_ = false;
-  uint64_t work_ = 0;
-  size_t answer_bytes_ = 0;
 };
 
-Keyspace keyspace_for(std::span<Key> keys, const RunFacts& facts);
-// After steps have run in it.
-void note_needs(const Keyspace& keyspace, const RunFacts& facts, Run& run);
-
-Outcome wrong_type(bool is_causal);
+// Applies the steps, and notes what they have spent and lacked. The times are as in KeyRun.
+Keyspace run_steps(const pb::AtomicCommand& command, std::span<Key> keys, uint64_t past_ms,
+                   bool knows_time, Effort& effort, Run& run, AtomicReply& reply);
+// What a read of `copy` comes to; it takes the record's bytes. REQUIRES: copy.is_whole(), unless
+// the value is over or too large for the request.
+Outcome read_outcome(const GetRequest& request, Copy&& copy, const KeyRun& key, const Run& run);
 ErrorReply too_many_pages();
 
 }  // namespace torc::node

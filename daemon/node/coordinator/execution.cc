@@ -1,10 +1,10 @@
 #include "daemon/node/coordinator/execution.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
-#include "daemon/node/coordinator/request_rules.h"
-#include "daemon/node/values/keyspace.h"
+#include "daemon/node/values/steps.h"
 #include "storage/placed_keys.h"
 
 namespace torc::node {
@@ -19,26 +19,32 @@ constexpr size_t kCopiedBytesAtOnce = 4 << 20;
 constexpr size_t kLargeWorkBytes = 1 << 20;
 // Only pages of large elements, each named on its own, get beyond the other limits.
 constexpr size_t kFetchedBytesMax = kRangeBytesMax + (64 << 20);
-// Of an outcome that only defers the start.
-constexpr uint32_t kStartPlace = UINT32_MAX;
 
 }  // namespace
 
-Execution::Execution(CoordinatorContext& context, Work work, PageSet pages)
-    : context_(context),
-      work_(std::move(work)),
-      shared_(std::make_shared<Shared>(std::move(work_.run), std::move(pages))) {}
-
-void Execution::start(Run::Need need) {
-  shared_->need = need;
-  window_.begin();
-  context_.finished.push_back({shared_from_this(), kStartPlace, Outcome()});
-}
-
-void Execution::cancel() {
-  has_ended_ = true;
-  context_.runtime.jobs.cancel(job_);
-  permit_ = {};
+Task<Execution::End> Execution::go() {
+  bool takes_long = false;
+  while (end_ == End::kDone && (run_.need == Run::Need::kThread || run_.need == Run::Need::kPages)) {
+    takes_long |= run_.need == Run::Need::kThread;
+    Pages wanted = pages_.take_wanted();
+    co_await fetch(wanted, pages_.bytes() + wanted.size() * run_.limits.page_bytes,
+                   wanted.size() <= kCachedPagesMax);
+    if (end_ != End::kDone) break;
+    for (PageSet::Page& page : wanted) pages_.add(page.id, std::move(page.bytes));
+    pages_.prepare(context_.runtime.env.random());
+    if (takes_long) {
+      co_await run_on_thread();
+    } else {
+      run_.run(commands_, pages_, false);
+    }
+  }
+  if (end_ != End::kDone || run_.need != Run::Need::kNothing || run_.error) co_return end_;
+  Pages changed = pages_.take_changes();
+  const bool caches = changed.size() <= kCachedPagesMax;
+  co_await store(std::move(changed), caches);
+  // Behind the other stores, since a checkpoint of this run may have made pages of the source.
+  for (PageSet::TreeCopy& tree : pages_.take_copies()) co_await copy(std::move(tree));
+  co_return end_;
 }
 
 Instant Execution::extended_until() const {
@@ -49,184 +55,142 @@ Instant Execution::extended_until() const {
          request_timeout(*context_.cluster.view);
 }
 
-void Execution::go_on() {
-  takes_long_ |= shared_->need == Run::Need::kThread;
-  if (shared_->need == Run::Need::kThread || shared_->need == Run::Need::kPages)
-    return fetch_wanted();
-  if (shared_->need != Run::Need::kNothing) return end(End::kDone);
-  copies_ = shared_->pages.take_copies();
-  store_all(shared_->pages.take_changes());
-}
-
-void Execution::run() {
-  Runtime& runtime = context_.runtime;
-  shared_->pages.prepare(runtime.env.random());
-  if (!takes_long_) {
-    shared_->need = shared_->run(shared_->pages, false);
-    return go_on();
-  }
-  shared_->pages.share(context_.page_cache);
-  job_ = runtime.jobs.run(
-      work_.has_script, [shared = shared_] { shared->need = shared->run(shared->pages, true); },
-      [this, alive = shared_from_this()](bool has_run) {
+Task<> Execution::run_on_thread() {
+  struct Job {
+    std::vector<Command> commands;
+    Run run;
+    PageSet pages;
+  };
+  pages_.share(context_.page_cache);
+  const auto job = std::make_shared<Job>(std::vector(commands_.begin(), commands_.end()),
+                                         std::move(run_), std::move(pages_));
+  const bool runs_script = std::ranges::any_of(commands_, [](const Command& command) {
+    return command.steps() != nullptr && has_script(*command.steps());
+  });
+  job_ = context_.runtime.jobs.run(
+      runs_script, [job] { job->run.run(job->commands, job->pages, true); },
+      [this](bool has_run) {
         job_ = 0;
-        moved_at_ = context_.runtime.now.at;
-        has_run ? go_on() : end(End::kBusy);
+        if (!has_run) end_ = End::kBusy;
+        signal_.raise();
       });
+  while (job_ != 0) co_await signal_;
+  run_ = std::move(job->run);
+  pages_ = std::move(job->pages);
+  note_progress(0);
 }
 
-void Execution::fetch_wanted() {
-  std::vector<PageSet::Page> wanted = shared_->pages.take_wanted();
-  const size_t bytes =
-      shared_->pages.bytes() + wanted.size() * context_.runtime.config.tree.page_bytes;
-  fetch(Stage::kFetching, std::move(wanted), bytes);
-}
-
-void Execution::fetch(Stage stage, std::vector<PageSet::Page> pages, size_t bytes) {
-  stage_ = stage;
-  pages_ = std::move(pages);
-  is_missed_.assign(pages_.size(), false);
-  next_ = 0;
-  if (bytes <= std::max(kFreePageBytes, permit_.bytes()) ||
-      context_.runtime.permits.pages.acquire(permit_, bytes, connection_of(work_.client), [this] {
-        const auto alive = shared_from_this();
-        fill();
-      })) {
-    fill();
-  }
-}
-
-void Execution::store_all(std::vector<PageSet::Page> pages) {
-  stage_ = Stage::kStoring;
-  pages_ = std::move(pages);
-  next_ = 0;
-  fill();
-}
-
-// Behind the other stores, since a checkpoint of this run may have made pages of the source.
-void Execution::copy_next() {
-  for (; !copies_.empty(); copies_.pop_back()) {
-    PageSet::TreeCopy& copy = copies_.back();
-    if (copy.walk.is_damaged())
-      return end(End::kFailed, {ErrorReply::kError, storage::tree::kDamagedWords});
-    if (copy.walk.is_done()) continue;
-    const auto batch = copy.walk.next(kCopiedBytesAtOnce);
-    std::vector<PageSet::Page> pages;
-    pages.reserve(batch.pages.size());
-    for (const storage::PageId& id : batch.pages) pages.push_back({copy.from, id});
-    permit_ = {};  // others have a turn between two batches
-    return fetch(Stage::kReadingCopied, std::move(pages), batch.bytes);
-  }
-  end(End::kDone);
-}
-
-void Execution::store_copied() {
-  PageSet::TreeCopy& copy = copies_.back();
-  for (PageSet::Page& page : pages_) {
-    copy.walk.visit(*page.bytes);
-    page.key = copy.to;
-    page.id.generation = copy.generation;
-  }
-  store_all(std::exchange(pages_, {}));
-}
-
-void Execution::fill() {
-  moved_at_ = context_.runtime.now.at;
-  while (next_ < pages_.size() && window_.has_room()) {
-    const uint32_t place = next_++;
-    if (stage_ == Stage::kStoring) {
-      store(place);
-    } else if (PageBytes cached = context_.page_cache->find(pages_[place].id)) {
-      keep(place, std::move(cached));
-    } else {
-      read(place, {Level::kOne});
+Task<> Execution::copy(PageSet::TreeCopy tree) {
+  while (end_ == End::kDone && !tree.walk.is_damaged() && !tree.walk.is_done()) {
+    const auto next = tree.walk.next(kCopiedBytesAtOnce);
+    Pages pages;
+    for (const storage::PageId& id : next.pages) pages.push_back({tree.from, id});
+    permit_ = {};  // others have a turn in between
+    pages_ = PageSet();
+    co_await fetch(pages, next.bytes, false);
+    if (end_ != End::kDone) co_return;
+    for (PageSet::Page& page : pages) {
+      tree.walk.visit(*page.bytes);
+      page.key = tree.to;
+      page.id.generation = tree.generation;
     }
+    co_await store(std::move(pages), false);
   }
-  const bool waits =
-      stage_ != Stage::kStoring || !copies_.empty() || context_.runtime.keeps(Rule::kPagesFirst);
-  if (!window_.is_empty() && waits) return;
-  switch (stage_) {
-    case Stage::kFetching:
-      return run();
-    case Stage::kStoring:
-      return copy_next();
-    case Stage::kReadingCopied:
-      return store_copied();
+  if (!tree.walk.is_damaged()) co_return;
+  run_.error = {ErrorReply::kError, storage::tree::kDamagedWords};
+  end_ = End::kFailed;
+}
+
+Task<> Execution::fetch(Pages& pages, size_t bytes, bool caches) {
+  if (bytes > std::max(kFreePageBytes, permit_.bytes())) {
+    context_.runtime.permits.pages.acquire(permit_, bytes, connection_, [this] { signal_.raise(); });
+    while (permit_.is_waiting()) co_await signal_;
+  }
+  fetched_bytes_ = 0;
+  for (PageSet::Page& page : pages) {
+    page.bytes = context_.page_cache->find(page.id);
+    note_progress(page.bytes != nullptr ? page.bytes->size() : 0);
+  }
+  // Any owner may have a page, and one of a majority has.
+  const auto lacks = [&] { return std::ranges::contains(pages, nullptr, &PageSet::Page::bytes); };
+  if (lacks()) co_await read(pages, {Level::kOne}, caches);
+  if (lacks() && end_ == End::kDone) co_await read(pages, {}, caches);
+  if (lacks() && end_ == End::kDone) end_ = End::kOvertaken;
+}
+
+Task<> Execution::read(Pages& pages, Level level, bool caches) {
+  Rounds rounds(context_);
+  rounds.terms = {.level = level, .needs_majority = false};
+  add_rows(rounds, pages);
+  const auto begin = [&](Row& row) {
+    row.payer = Row::Payer::kNobody;
+    if (pages[rounds.index_of(row)].bytes == nullptr) rounds.ask(row);
+  };
+  co_await rounds.each(begin, [&](Row& row, News news) {
+    if (news == News::kFailed) return fail(rounds, *row.error);
+    if (news != News::kEnough) return rounds.close(row);
+    const Copy& copy = row.copies.newest(row.round.compared());
+    if (!copy.is_whole()) return rounds.fetch(row, copy);
+    PageSet::Page& page = pages[rounds.index_of(row)];
+    const storage::RecordView record = copy.view();
+    if (is_key(record) && storage::page_checksum(record.value) == page.id.checksum) {
+      page.bytes = std::make_shared<const std::string>(record.value);
+      if (caches) context_.page_cache->add(page.id, page.bytes);
+      note_progress(record.value.size());
+      fetched_bytes_ += record.value.size();
+    }
+    row.copies.clear();
+    rounds.close(row);
+    if (pages_.bytes() + fetched_bytes_ <= kFetchedBytesMax) return;
+    fail(rounds, {ErrorReply::kTooBig, "it would read more than " +
+                                           std::to_string(kFetchedBytesMax >> 20) +
+                                           " MiB of elements: name fewer at once"});
+  });
+}
+
+// Under the ballot of their root, which is above those of all earlier checkpoints.
+Task<> Execution::store(Pages pages, bool caches) {
+  Rounds rounds(context_);
+  add_rows(rounds, pages);
+  const KeyRun* root = run_.keys.data();
+  const auto begin = [&](Row& row) {
+    const PageSet::Page& page = pages[rounds.index_of(row)];
+    if (root->name != page.key) root = &*std::ranges::find(run_.keys, page.key, &KeyRun::name);
+    storage::RecordView record{.version = root->ballot, .tombstone = !page.bytes};
+    if (page.bytes != nullptr) record.value = *page.bytes;
+    if (page.bytes != nullptr && caches) context_.page_cache->add(page.id, page.bytes);
+    note_progress(record.value.size());
+    rounds.store(row, {.verb = Verb::kWeak}, storage::encode(record));
+    if (!context_.runtime.keeps(Rule::kPagesFirst)) rounds.close(row);
+  };
+  co_await rounds.each(begin, [&](Row& row, News news) {
+    if (news == News::kFailed) return fail(rounds, *row.error);
+    note_progress(0);
+    rounds.close(row);
+    if (news == News::kEnough) return;
+    end_ = End::kOvertaken;
+    rounds.truncate(0);
+  });
+}
+
+void Execution::add_rows(Rounds& rounds, const Pages& pages) const {
+  rounds.rows.reserve(pages.size());
+  for (const PageSet::Page& page : pages) {
+    const uint32_t partition = context_.cluster.view->partition_of(page.key);
+    rounds.rows.emplace_back(
+        context_.links, storage::page_key({partition, page.id.generation, page.key}, page.id.number));
   }
 }
 
-void Execution::keep(uint32_t place, PageBytes bytes) {
-  moved_bytes_ += bytes->size();
-  if (stage_ == Stage::kFetching) return shared_->pages.add(pages_[place].id, std::move(bytes));
-  pages_[place].bytes = std::move(bytes);
+void Execution::note_progress(size_t bytes) {
+  moved_bytes_ += bytes;
+  moved_at_ = context_.runtime.now.at;
 }
 
-bool Execution::caches() const {
-  return pages_.size() <= kCachedPagesMax && copies_.empty();
-}
-
-void Execution::read(uint32_t place, Level level) {
-  begin(place, {.request = GetRequest{key_of(pages_[place]), level}}, 0);
-}
-
-// Under the ballot of its root, which is above those of all earlier checkpoints.
-void Execution::store(uint32_t place) {
-  const PageSet::Page& page = pages_[place];
-  storage::RecordView record{.version = work_.ballot_of(page.key), .tombstone = !page.bytes};
-  if (page.bytes != nullptr) record.value = *page.bytes;
-  if (page.bytes != nullptr && caches()) context_.page_cache->add(page.id, page.bytes);
-  moved_bytes_ += record.value.size();
-  begin(place,
-        {.request = StoreRequest{key_of(page), {.verb = Verb::kWeak}, storage::encode(record)}},
-        record.value.size());
-}
-
-void Execution::begin(uint32_t place, Command&& command, size_t bytes) {
-  command.id = work_.client;
-  command.deadline = std::max(work_.deadline, extended_until());
-  command.place = place;
-  command.requester = shared_from_this();
-  window_.begin(bytes);
-  context_.begun.push_back(std::move(command));
-}
-
-std::string Execution::key_of(const PageSet::Page& page) const {
-  return storage::page_key(
-      {context_.cluster.view->partition_of(page.key), page.id.generation, page.key},
-      page.id.number);
-}
-
-void Execution::on_outcome(uint32_t place, Outcome& outcome) {
-  window_.end();
-  if (has_ended_) return;
-  if (place == kStartPlace) return go_on();
-  if (const ErrorReply* const error = outcome.error()) return end(End::kFailed, *error);
-  if (!outcome.reply) return end(End::kOvertaken);
-  if (auto* const got = std::get_if<GetReply>(&*outcome.reply)) on_read(place, *got);
-  if (!has_ended_) fill();
-}
-
-// Any owner may have the page, and one of a majority has.
-void Execution::on_read(uint32_t place, GetReply& reply) {
-  const storage::PageId& id = pages_[place].id;
-  if (!reply.found || storage::page_checksum(reply.value()) != id.checksum) {
-    if (is_missed_[place]) return end(End::kOvertaken);
-    is_missed_[place] = true;
-    return read(place, {});
-  }
-  auto bytes = std::make_shared<const std::string>(reply.value());
-  if (caches()) context_.page_cache->add(id, bytes);
-  keep(place, std::move(bytes));
-  if (stage_ == Stage::kFetching && shared_->pages.bytes() > kFetchedBytesMax) {
-    end(End::kFailed,
-        {ErrorReply::kTooBig, "it would read more than " + std::to_string(kFetchedBytesMax >> 20) +
-                                  " MiB of elements: name fewer at once"});
-  }
-}
-
-void Execution::end(End how, const ErrorReply& error) {
-  cancel();
-  work_.then(how, as_refusal(error));
+void Execution::fail(Rounds& rounds, ErrorReply error) {
+  run_.error = as_refusal(std::move(error));
+  end_ = End::kFailed;
+  rounds.truncate(0);
 }
 
 }  // namespace torc::node

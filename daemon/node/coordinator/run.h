@@ -1,12 +1,12 @@
-// The second step of a write: runs the commands of an attempt, in order, on the newest record of
-// their key, and makes the next one. Pure, so it can run on any thread.
+// The second step: runs the commands of a batch, in order, on the newest records of their keys, and
+// makes the next ones. Pure, so it can run on any thread.
 #pragma once
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "daemon/node/base/rules.h"
@@ -16,59 +16,63 @@
 
 namespace torc::node {
 
-// All times but the fences and `clock` are in ms since the Unix epoch.
-struct RunFacts {
+// A key in a run. Times that end in `ms` count from the Unix epoch; the others are HLCs.
+struct KeyRun {
+  std::string name{};
+
+  // ---- What its owners have told
+  Copy base{};                // no intent
   storage::Version ballot{};  // zero: the commands only read
-  NodeId writer{};            // its name in the log
   bool is_blind = false;      // nothing was read
-  bool is_weak = false;       // nor promised
   bool must_store = false;    // also if nothing changes
   bool is_agreed = false;     // a majority holds the record
-  bool may_stop_early = false;
-  bool may_take_long = false;          // it is not on the thread of the Node
-  bool may_be_out = false;             // as ClusterState tells
-  uint64_t purged = 0;                 // the highest fence of the owners
-  uint64_t closed_by_all = 0;          // their lowest, if all were read: no older update is missing
-  uint64_t flush = 0;                  // the last one of the key's database
-  uint64_t clock = 0;                  // this daemon's HLC
-  uint64_t past_ms = 0;                // what expires at or before it is over
-  bool knows_time = false;             // and nothing else is
-  std::optional<uint64_t> begin_ms{};  // as ExpiryClock tells
-  RuleSet rules{};
-  PageSet* pages = nullptr;
-  storage::TreeLimits limits{};
+  bool knows_time = false;    // nothing is over but this:
+  uint64_t past_ms = 0;       // what expires at or before it
+  uint64_t purged = 0;        // the highest fence of the owners
+  uint64_t closed_by_all = 0;  // their lowest, if all were read: no older update is missing
+  uint64_t flush = 0;          // the last one of its database
+
+  // ---- What the run makes of it
+  std::string record{};  // to be stored; empty: nothing is
+  bool is_intent = false;
+  bool has_effect = false;        // its commands must not run again once the record counts
+  bool needs_checkpoint = false;  // the record
+  bool lacks_value = false;       // the base is only a head
+  uint64_t alive_until = 0;       // as in RequestHead
 };
 
 struct Run {
   // What it lacks. Then it is void, and is done again when that is there.
-  enum class Need : uint8_t {
-    kNothing,
-    kValue,
-    kTime,
-    kThread,
-    kPages,
-    kKeys
-  } need = Need::kNothing;
+  enum class Need : uint8_t { kNothing, kValue, kTime, kThread, kPages, kKeys };
+
+  std::vector<KeyRun> keys{};  // by Command::row; those of transactions by name
+  NodeId writer{};             // its name in the logs
+  bool is_weak = false;        // nothing was promised
+  bool may_stop_early = true;
+  bool may_be_out = false;             // as ClusterState tells
+  uint64_t clock = 0;                  // this daemon's HLC
+  std::optional<uint64_t> begin_ms{};  // as ExpiryClock tells
+  RuleSet rules{};
+  storage::TreeLimits limits{};
+  std::string decision{};  // of transactions: its key
+  // Of each transaction: the keys that it has used in some run without having named them.
+  std::vector<std::set<std::string, std::less<>>> unnamed{};
+
+  Need need = Need::kNothing;
   std::vector<Outcome> outcomes{};    // of the first commands; of all unless it may stop early
-  std::string record{};               // to be stored; empty: nothing is
-  bool has_effect = false;            // it must not be run again once the record counts
-  uint64_t alive_until = 0;           // as in RequestHead
-  bool needs_checkpoint = false;      // the record
   std::string warning{};              // for the log
   std::optional<ErrorReply> error{};  // of all commands; nothing may be stored
+
+  // All keys of transactions go by one time: the latest that this daemon or their owners have told.
+  // With more keys it stays, unless one of them has expired since.
+  void take_one_time(std::optional<uint64_t> now_ms);
+  // It can be repeated. `may_take_long`: it is not on the thread of the Node.
+  void run(std::span<const Command> commands, PageSet& pages, bool may_take_long);
+
+  uint64_t past_ms = 0;  // that one time, as in KeyRun
+  bool knows_time = false;
 };
 
-// Whether an Execution has to go on after a first run.
-inline bool needs_execution(Run::Need need, const PageSet& pages) {
-  return need == Run::Need::kThread || need == Run::Need::kPages ||
-         (need == Run::Need::kNothing && pages.has_changes());
-}
-
-Run run_commands(std::string_view key, std::span<const Command> commands, const Copy& base,
-                 const RunFacts& facts);
-
-// What a read of `base` comes to; it takes the record's bytes. REQUIRES: base.is_whole(), unless
-// the value is over or too large for the request.
-Outcome read_outcome(const Command& command, Copy&& base, const RunFacts& facts);
+ErrorReply too_large_error(const std::string& verb, size_t bytes_max);
 
 }  // namespace torc::node

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "daemon/node/coordinator/coordinator.h"
-#include "daemon/node/coordinator/pages.h"
+#include "daemon/node/scans/pages.h"
 
 namespace torc::node {
 

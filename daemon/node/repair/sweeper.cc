@@ -59,7 +59,7 @@ void Sweeper::sweep_next() {
     const std::string& key = leftover_.emplace(next->first);
     if (storage::is_page_key(key)) return sweep_generations(leftovers, old);
     swept_.push_back(key);
-    return storage::is_decision_key(key) ? finish_decision(key) : run({settling(key)});
+    return storage::is_decision_key(key) ? finish_decision(key) : run({rewrite(key)});
   }
   is_due_ = false;
   if (!found_.empty()) look_later();
@@ -71,18 +71,18 @@ void Sweeper::finish_decision(const std::string& key) {
     std::vector<Task> resolving;
     for (const std::string_view name :
          storage::decode_collection(decision.value()).value_or(storage::Elements())) {
-      if (runtime_.keeps(Rule::kKeepDecision)) resolving.push_back({settling(std::string(name))});
+      if (runtime_.keeps(Rule::kKeepDecision)) resolving.push_back({rewrite(std::string(name))});
     }
     run_all(std::move(resolving), [this, key] { run({deletion(key)}); });
   };
-  run({settling(key), resolve_all});
+  run({rewrite(key), resolve_all});
 }
 
 // Their pages were stored under ballots that this daemon has seen. So behind a fence no root that
 // names them can win any more, unless it is the one that was found.
 void Sweeper::sweep_generations(const storage::Leftovers& leftovers, uint64_t old) {
   const auto how =
-      runtime_.keeps(Rule::kFenceGeneration) ? Command::Settling::kFence : Command::Settling::kNone;
+      runtime_.keeps(Rule::kFenceGeneration) ? Command::Rewrite::kFence : Command::Rewrite::kNone;
   std::vector<Task> fences;
   for (const auto& [key, hlc] : leftovers) {
     if (hlc > old || !storage::is_page_key(key)) continue;
@@ -94,7 +94,7 @@ void Sweeper::sweep_generations(const storage::Leftovers& leftovers, uint64_t ol
         dead_.insert(generation);
       }
     };
-    fences.push_back({settling(generation.key, how), judge});
+    fences.push_back({rewrite(generation.key, how), judge});
   }
   run_all(std::move(fences), [this] { delete_pages(0); });
   ++running_;

@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "daemon/node/coordinator/request_rules.h"
+#include "daemon/node/owners/request_rules.h"
 #include "daemon/node/values/lua/script.h"
 #include "daemon/node/values/reply.h"
 #include "daemon/node/values/script_record.h"

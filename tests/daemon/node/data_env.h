@@ -320,7 +320,8 @@ class DataEnv : public Env,
       coordinator.on_clock_ready();
       replica.on_clock_ready();
     }
-    while (!runtime.own_messages.empty() || runtime.permits.grant() || !runtime.inner.is_idle()) {
+    while (!runtime.own_messages.empty() || runtime.permits.grant() || coordinator.follow_up() ||
+           !runtime.inner.is_idle()) {
       for (pb::Envelope& message : std::exchange(runtime.own_messages, {})) {
         if (message.has_batch()) {
           replica.on_batch(message);

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "daemon/node/coordinator/links.h"
+#include "daemon/node/owners/links.h"
 #include "daemon/node/replica/answers.h"
 #include "tests/daemon/node/fake_env.h"
 

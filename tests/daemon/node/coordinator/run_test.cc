@@ -44,39 +44,43 @@ pb::AtomicCommand& steps_of(Command& command) {
 }
 
 struct Attempted {
-  explicit Attempted(const RecordView& record = {}) : base{storage::encode(record)} {
-    base.bytes = base.record.size();
-    facts.writer = kBallot.node;
+  explicit Attempted(const RecordView& record = {}) {
+    facts.base.record = storage::encode(record);
+    facts.base.bytes = facts.base.record.size();
   }
 
-  Need run(const std::vector<Command>& commands) {
-    done = run_commands("k", commands, base, facts);
+  Need run(const std::vector<Command>& commands, bool may_take_long = false) {
+    PageSet pages;
+    done.run(commands, pages, may_take_long);
     return done.need;
   }
-  RecordView stored() const { return *RecordView::parse(done.record); }
+  void forget_time() {
+    facts.past_ms = 0;
+    facts.knows_time = false;
+    done.begin_ms.reset();
+  }
+  RecordView stored() const { return *RecordView::parse(facts.record); }
   template <typename Kind>
   const Kind& reply(size_t i) const {
     return std::get<Kind>(done.outcomes.at(i).reply.value());
   }
   std::string text(size_t i) const { return reply<AtomicReply>(i).outcome.steps(0).value(); }
 
-  Copy base;
-  RunFacts facts{.ballot = kBallot,
-                 .writer = kBallot.node,
-                 .past_ms = kNowMs,
-                 .knows_time = true,
-                 .begin_ms = kNowMs};
-  Run done;
+  Run done{.keys = {{.name = "k", .ballot = kBallot, .knows_time = true, .past_ms = kNowMs}},
+           .writer = kBallot.node,
+           .may_stop_early = false,
+           .begin_ms = kNowMs};
+  KeyRun& facts = done.keys.front();
 };
 
-TEST_CASE("run: a commit behind a fence in the same attempt is aborted") {
+TEST_CASE("run: a commit behind a fence in the same batch is aborted") {
   Command commit = set("keys");
   commit.commits = kBefore.hlc;
   Attempted alone;
   alone.run({commit});
   CHECK_FALSE(alone.reply<PutReply>(0).existed);
   Attempted fenced;
-  fenced.run({settling("k", Command::Settling::kFence), commit});
+  fenced.run({rewrite("k", Command::Rewrite::kFence), commit});
   CHECK_FALSE(fenced.reply<GetReply>(0).found);
   CHECK(fenced.reply<PutReply>(1).existed);
 }
@@ -88,7 +92,7 @@ TEST_CASE("run: commands run in order and make one record; reads count as the fi
   CHECK(key.reply<PutReply>(1).existed);
   CHECK(key.reply<GetReply>(2).value() == "1");
   CHECK(key.text(3) == ":8\r\n");
-  CHECK(key.done.has_effect);
+  CHECK(key.facts.has_effect);
   CHECK(key.stored().value == "8");
   CHECK(key.stored().version == kBallot);
   CHECK(KeyLog::of(key.stored()).last_of(kBallot.node) == kBallot.hlc);
@@ -98,16 +102,16 @@ TEST_CASE("run: a blind write stores no log") {
   Attempted key;
   key.facts.is_blind = true;
   key.run({set("a"), set("b")});
-  CHECK(key.done.record == storage::encode({.version = kBallot, .value = "b"}));
+  CHECK(key.facts.record == storage::encode({.version = kBallot, .value = "b"}));
 }
 
 TEST_CASE("run: what changes nothing is stored only if it must be, and ends no WATCH") {
   Attempted key({.version = kBefore, .value = "v"});
   key.run({call({"SETNX", "k", "w"})});
-  CHECK(key.done.record.empty());
+  CHECK(key.facts.record.empty());
   key.facts.must_store = true;
   key.run({call({"SETNX", "k", "w"})});
-  CHECK_FALSE(key.done.has_effect);
+  CHECK_FALSE(key.facts.has_effect);
   CHECK(key.stored().version == kBallot);
   CHECK(key.stored().value == "v");
   CHECK(KeyLog::of(key.stored()).last_of(kBallot.node) == 0);
@@ -128,24 +132,24 @@ TEST_CASE("run: the end of a value is stored, and a renewal tells what it builds
   over.run({get()});
   CHECK_FALSE(over.reply<GetReply>(0).found);
   CHECK(over.stored().tombstone);
-  CHECK(over.done.alive_until == 0);
+  CHECK(over.facts.alive_until == 0);
 
   Attempted alive({.version = kBefore, .value = "v", .expiry_ms = kNowMs + 1});
   alive.run({call({"PEXPIRE", "k", "500"})});
   CHECK(alive.stored().expiry_ms == kNowMs + 500);
-  CHECK(alive.done.alive_until == kNowMs + 1);
+  CHECK(alive.facts.alive_until == kNowMs + 1);
 }
 
 TEST_CASE("run: it asks for the time only to judge or to begin a lifetime") {
   Attempted lasting({.version = kBefore, .value = "1"});
-  lasting.facts = {.ballot = kBallot};
+  lasting.forget_time();
   CHECK(lasting.run({call({"INCR", "k"})}) == Need::kNothing);
   CHECK(lasting.run({call({"EXPIRE", "k", "5"})}) == Need::kTime);
   CHECK(lasting.run({call({"SET", "k", "v", "XX", "PX", "5"})}) == Need::kTime);
-  CHECK(lasting.done.record.empty());
+  CHECK(lasting.facts.record.empty());
 
   Attempted expiring({.version = kBefore, .value = "1", .expiry_ms = kNowMs});
-  expiring.facts = {.ballot = kBallot};
+  expiring.forget_time();
   CHECK(expiring.run({get()}) == Need::kTime);
   CHECK(expiring.run({call({"INCR", "k"})}) == Need::kTime);
   CHECK(expiring.run({set("v")}) == Need::kNothing);
@@ -153,7 +157,7 @@ TEST_CASE("run: it asks for the time only to judge or to begin a lifetime") {
 
 TEST_CASE("run: the head of a record is enough only to replace its value") {
   Attempted key({.version = kBefore});
-  key.base.bytes += 100'000;
+  key.facts.base.bytes += 100'000;
   CHECK(key.run({get()}) == Need::kValue);
   CHECK(key.run({call({"APPEND", "k", "w"})}) == Need::kValue);
   CHECK(key.run({set("v"), call({"APPEND", "k", "w"})}) == Need::kNothing);
@@ -167,19 +171,18 @@ TEST_CASE("run: long work needs another thread, and large answers end the run ea
   Attempted key({.version = kBefore, .value = large});
   CHECK(key.run({call({"APPEND", "k", "w"})}) == Need::kNothing);
   CHECK(key.run({call({"APPEND", "k", large})}) == Need::kThread);
-  key.facts.may_take_long = true;
-  CHECK(key.run({get(), call({"APPEND", "k", "w"})}) == Need::kNothing);
+  CHECK(key.run({get(), call({"APPEND", "k", "w"})}, true) == Need::kNothing);
   CHECK(key.done.outcomes.size() == 2);
-  key.facts.may_stop_early = true;
-  key.run({get(), call({"APPEND", "k", "w"})});
+  key.done.may_stop_early = true;
+  key.run({get(), call({"APPEND", "k", "w"})}, true);
   CHECK(key.done.outcomes.size() == 1);
-  CHECK(key.done.record.empty());
+  CHECK(key.facts.record.empty());
 }
 
 TEST_CASE("run: a backdated write leaves what was made later") {
   Attempted key({.version = kBefore, .value = "v"});
   key.run({set("older", kNowMs - 1001)});
-  CHECK(key.done.record.empty());
+  CHECK(key.facts.record.empty());
   key.run({set("newer", kNowMs - 500), set("between", kNowMs - 700)});
   CHECK(key.stored().value == "newer");
   CHECK(key.stored().version == kBallot);
@@ -192,8 +195,8 @@ TEST_CASE("run: a script that uses another key changes nothing here") {
   *steps_of(script).mutable_steps(0) =
       sim::script_step("redis.call('DEL', KEYS[1]) return redis.call('GET', 'other')", {"k"});
   key.run({script});
-  CHECK(key.done.outcomes.at(0).way == Outcome::Way::kNeedsKeys);
-  CHECK(key.done.record.empty());
+  CHECK(key.done.outcomes.at(0).needs_keys);
+  CHECK(key.facts.record.empty());
 }
 
 TEST_CASE("run: a key is either plain or causal") {

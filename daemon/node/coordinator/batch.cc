@@ -1,0 +1,483 @@
+// The path of every command, from top to bottom: ask, run, store.
+#include "daemon/node/coordinator/batch.h"
+
+#include <algorithm>
+#include <cassert>
+#include <utility>
+
+#include "daemon/node/coordinator/coordinator.h"
+#include "storage/collection.h"
+#include "storage/intent.h"
+
+namespace torc::node {
+
+using storage::Wanted;
+using Ballot = Rounds::Terms::Ballot;
+
+Batch::Batch(Coordinator& coordinator, std::vector<Command> first_commands, Mode how, Past before)
+    : commands(std::move(first_commands)),
+      mode(how),
+      past(std::move(before)),
+      coordinator_(coordinator),
+      context_(coordinator.context()),
+      runtime_(context_.runtime),
+      is_transaction_(commands.front().transaction() != nullptr),
+      rounds_(context_) {
+  if (const auto* const heal = commands.front().as<HealRequest>())
+    heal_ = std::make_unique<HealRequest>(*heal);
+  rounds_.on_wake = [this] { on_wake(); };
+}
+
+void Batch::start() {
+  stage_ = Stage::kAsking;
+  rounds_.began = now();
+  task_ = go();
+  task_.start();
+}
+
+Task<> Batch::go() {
+  set_terms();
+  if (past.pause != Duration()) co_await rounds_.pause(std::exchange(past.pause, {}));
+  if (is_heal() && mode == Mode::kRead) co_await heal();
+  while (!commands.empty()) {
+    co_await ask();
+    if (commands.empty()) break;
+    if (!co_await run()) continue;
+    co_await (locks_keys() ? commit() : store());
+  }
+  end();
+}
+
+void Batch::set_terms() {
+  const Command& first = commands.front();
+  const auto* const steps = first.as<AtomicRequest>();
+  rounds_.terms = {
+      .ballot = mode == Mode::kRead   ? Ballot::kNone
+                : mode == Mode::kWeak ? Ballot::kWeak
+                                      : Ballot::kPromised,
+      .level = locks_keys() ? Level() : first.level(),
+      .needs_majority =
+          mode == Mode::kWrite || is_transaction_ || (steps != nullptr && !steps->is_single_read),
+      .heal = heal_.get(),
+      .has_sent = !past.sent.empty(),
+      .is_ordered = past.hold != 0,
+      .tries = past.tries,
+      .connection = connection_of(first.id)};
+  if (is_transaction_) add_keys_of_transactions();
+  if (!is_transaction_) {
+    const size_t keys = std::ranges::max_element(commands, {}, &Command::row)->row + 1;
+    rows_.reserve(keys);
+    run_.keys.reserve(keys);
+  }
+  for (const Command& command : is_transaction_ ? std::span<Command>() : commands) {
+    if (command.row == rows_.size()) add_key(command.key());
+    Row& row = rows_[command.row];
+    // A blind write needs no record, and any other SET or DEL only its head.
+    const bool is_blind = command.is_blind() && (past.sent.empty() || mode == Mode::kWeak);
+    row.wanted = std::max(row.wanted, is_blind || mode == Mode::kWeak        ? Wanted::kIfTyped
+                                      : command.as<PutRequest>() != nullptr ? Wanted::kHead
+                                                                            : Wanted::kWhole);
+    row.may_retry |= !command.is_blind();
+    if (const auto* const get = command.as<GetRequest>(); get != nullptr && mode == Mode::kRead) {
+      row.payer = get->bytes_max != 0 ? Row::Payer::kClient : Row::Payer::kNobody;
+      row.room = get->bytes_max;
+    }
+  }
+  Rounds::Terms& terms = rounds_.terms;
+  terms.is_shared = !is_transaction_ && rows_.size() > 1;
+  terms.holds = terms.is_shared && mode == Mode::kWrite;
+  if (terms.holds) terms.lease = kLeaseMax;
+  if (mode == Mode::kRead && (is_transaction_ || terms.is_shared)) begin_look();
+  rounds_.wake_at(deadline_of(*std::ranges::min_element(commands, {}, &Command::deadline)));
+}
+
+void Batch::add_key(std::string_view name) {
+  rows_.emplace_back(context_.links, name).wanted = Wanted::kIfTyped;
+  run_.keys.emplace_back().name = name;
+}
+
+// Reads on several keys are to tell whether their values stood now.
+void Batch::begin_look() {
+  now_ms_ = context_.expiry.now_ms();
+  rounds_.terms.writes = context_.links.writes();
+  rounds_.terms.writes.push_back(0);  // never empty
+}
+
+// ---- Ask
+
+// Transactions wait for a key only while they have none that comes later. So no two wait for each
+// other, and each gets further with every wait.
+Task<> Batch::ask() {
+  stage_ = Stage::kAsking;
+  const auto begin = [this](Row& row) {
+    if (!row.is_asked && busy_ == SIZE_MAX) rounds_.ask(row);
+  };
+  const auto judge = [this](Row& row, News news) { on_asked(row, news); };
+  for (;;) {
+    rounds_.terms.gives_way = locks_keys();
+    co_await rounds_.each(begin, judge);
+    const size_t busy = std::exchange(busy_, SIZE_MAX);
+    if (busy >= rows_.size()) co_return;
+    for (Row& row : std::span(rows_).subspan(busy + 1)) forget(row);
+    rounds_.terms.gives_way = false;
+    rounds_.ask(rows_[busy]);
+    co_await rounds_.each([](Row&) {}, judge);
+  }
+}
+
+void Batch::on_asked(Row& row, News news) {
+  if (news == News::kEnough) return mode == Mode::kRead ? judge_read(row) : judge_promise(row);
+  if (news == News::kBusy && locks_keys()) {
+    busy_ = std::min(busy_, rounds_.index_of(row));
+    return forget(row);
+  }
+  if (!isolate(row)) return;
+  if (news == News::kBusy) return carry_over(Mode::kWrite);
+  if (news == News::kLarge && row.payer == Row::Payer::kClient) {
+    answer(commands.front(), {LargeReply{row.lacked_bytes}});
+    return drop_commands();
+  }
+  if (news == News::kLarge) return carry_over(mode);
+  assert(news == News::kFailed);
+  ErrorReply error = *row.error;
+  if (row.stage == Row::Stage::kParked) {
+    error = {ErrorReply::kUnavailable, "a transaction holds the key, and its decision cannot be had: " +
+                                           as_refusal(error).message};
+  }
+  are_alike() ? fail(error) : split();
+}
+
+// ---- Run
+
+Task<bool> Batch::run() {
+  if (mode == Mode::kRead && !is_one_moment()) co_return false;
+  // Blind writes may count as just before another, which could have ended before the later ones
+  // came. Before a flush the later ones would turn the store into a timeout.
+  if (mode == Mode::kWrite && !rounds_.terms.is_shared && !std::exchange(has_gathered_, true) &&
+      (is_transaction_ || (!are_all_blind() && now() >= context_.cluster.flush_expected_until))) {
+    const size_t before = commands.size();
+    coordinator_.gather(*this);
+    for (Command& command : std::span(commands).subspan(before)) command.has_joined = true;
+    if (is_transaction_ && commands.size() > before && add_keys_of_transactions()) co_return false;
+  }
+  stage_ = Stage::kRunning;
+  run_.writer = writer();
+  run_.is_weak = mode == Mode::kWeak;
+  run_.may_stop_early = past.sent.empty();
+  run_.may_be_out = rounds_.terms.connection == kInnerConnection && context_.cluster.may_be_out();
+  run_.clock = runtime_.hlc.read(0);
+  run_.begin_ms = context_.expiry.begin_ms();
+  run_.rules = runtime_.config.rules;
+  run_.limits = runtime_.config.tree;
+  if (is_transaction_) run_.take_one_time(context_.expiry.now_ms());
+  if (locks_keys() && !rows_.empty())
+    run_.decision = storage::decision_key(rows_.front().round.partition(), rows_.front().ballot);
+
+  // Commands that have happened only need their record to stay.
+  const auto due = std::span<const Command>(commands).first(happened_ ? 0 : commands.size());
+  PageSet pages(context_.page_cache.get());
+  run_.run(due, pages, false);
+  if (!Execution::is_needed(run_, pages)) co_return judge_run();
+  // What is slow to run is to hold up only its own key.
+  if (run_.need == Run::Need::kThread && rounds_.terms.holds) {
+    if (isolate(rows_[commands[run_.outcomes.size() - 1].row])) carry_over(mode);
+    co_return false;
+  }
+  if (mode == Mode::kWrite && !rounds_.terms.holds) rounds_.keep_locks();
+  execution_ = std::make_unique<Execution>(context_, due, rounds_.terms.connection, run_,
+                                           std::move(pages));
+  const Execution::End how = co_await execution_->go();
+  extended_until_ = std::max(extended_until_, std::exchange(execution_, {})->extended_until());
+  if (how == Execution::End::kDone || how == Execution::End::kFailed) co_return judge_run();
+
+  constexpr uint32_t kOvertakenMax = 8;
+  if (how == Execution::End::kBusy) {
+    try_again(kResendAfter);
+  } else if (++past.overtaken == kOvertakenMax) {
+    fail_alone({ErrorReply::kUnavailable, "nothing has happened: no owner has a page of it"});
+  } else if (mode == Mode::kRead && past.overtaken > 1) {
+    carry_over(Mode::kWrite);  // under a lock the pages stand still
+  } else {
+    try_again();
+  }
+  co_return false;
+}
+
+// Of reads on several keys. False: it looks again, or with locks.
+bool Batch::is_one_moment() {
+  constexpr uint32_t kLooksMax = 3;
+  if (!is_transaction_) {
+    // The first that is not steady still counts, at a later moment.
+    const auto unsteady = std::ranges::find(rows_, false, &Row::is_steady);
+    if (unsteady != rows_.end()) cut(rounds_.index_of(*unsteady) + 1);
+    return true;
+  }
+  if (!std::exchange(has_changed_, false) || !runtime_.keeps(Rule::kReadTwice)) return true;
+  for (Row& row : rows_) forget(row);
+  begin_look();
+  if (++looks_ == kLooksMax) carry_over(Mode::kWrite);
+  return false;
+}
+
+// True: its records can be stored.
+bool Batch::judge_run() {
+  if (run_.error) {
+    fail_alone(*run_.error);
+  } else if (run_.need == Run::Need::kKeys) {
+    locks_keys() ? void(add_keys_of_transactions()) : carry_over(Mode::kWrite);
+  } else if (run_.need == Run::Need::kTime) {
+    // The second time it has heard all owners, of which one may know the time.
+    const TimeState& time = context_.time;
+    const bool has_heard_all = std::exchange(past.lacked_time, true);
+    if (has_heard_all && past.sent.empty() && (time.has_no_time || time.refuses_lifetimes())) {
+      fail_alone(overdue_error(commands.front()));
+    } else {
+      try_again(has_heard_all ? std::min(kRetrySoon * past.tries, kResendAfter) : Duration());
+    }
+  } else if (past.hold != 0 && run_.need == Run::Need::kNothing && happened_ == nullptr &&
+             (run_.outcomes.size() < commands.size() ||
+              std::ranges::any_of(run_.outcomes, &Outcome::is_obstructed))) {
+    fail(passed_pipeline_error());
+  } else {
+    bool is_ready = true;
+    for (Row& row : rows_) {
+      KeyRun& key = key_of(row);
+      // A blind write's value has its client's permit.
+      const bool has_permit = is_transaction_ || row.wanted != Wanted::kWhole;
+      row.needed_room = has_permit || !runtime_.is_large(key.record.size()) ? 0 : key.record.size();
+      if (mode != Mode::kRead && rounds_.is_outdated(row)) {
+        forget(row);
+      } else if ((key.lacks_value && !key.base.is_whole()) || row.needed_room > row.room) {
+        if (row.granted != nullptr) *row.granted = std::move(key.base);
+        rounds_.reopen(row);
+      } else {
+        continue;
+      }
+      is_ready = false;
+    }
+    assert(!is_ready || run_.need == Run::Need::kNothing);
+    if (is_ready && !run_.warning.empty()) runtime_.warn_of_client(run_.warning);
+    return is_ready;
+  }
+  return false;
+}
+
+// ---- Store
+
+Task<> Batch::store() {
+  // One store for each ballot, and none of commands that have happened.
+  assert(past.sent.empty() || past.sent.back().ballot < rows_.front().ballot.hlc);
+  if (happened_ != nullptr) run_.outcomes = *happened_;
+  size_t size = run_.outcomes.size();
+  if (rounds_.terms.is_shared) {
+    // The others of a pipeline have not happened, whatever becomes of these.
+    const auto obstructed = std::ranges::find_if(run_.outcomes, &Outcome::is_obstructed);
+    size = static_cast<size_t>(obstructed - run_.outcomes.begin());
+    for (size_t i = size; i < run_.outcomes.size(); ++i)
+      answer(commands[i], std::move(run_.outcomes[i]));
+  } else if (mode == Mode::kWrite && run_.keys.front().record.empty()) {
+    // Without a store nothing shows that the record still stood when the later ones came.
+    while (size > 0 && commands[size - 1].has_joined) --size;
+  }
+  cut(size);
+  if (mode == Mode::kRead || commands.empty()) co_return answer_all();
+  next_on_key_.assign(commands.size() + rows_.size(), kNoCommand);
+  for (auto i = static_cast<uint32_t>(commands.size()); i-- > 0;)
+    next_on_key_[i] = std::exchange(next_on_key_[commands.size() + commands[i].row], i);
+
+  // All keys are held now. That is the moment of a pipeline's commands.
+  stage_ = Stage::kStoring;
+  const bool is_held = rounds_.terms.holds && rows_.size() > 1;
+  rounds_.terms.is_ordered |= is_held;
+  rounds_.terms.has_sent = true;
+  const auto begin = [&](Row& row) {
+    KeyRun& key = key_of(row);
+    assert(row.is_asked && (!key.has_effect || happened_ == nullptr));
+    if (key.record.empty() && !is_held) return answer_row(row);
+    if (key.record.empty())
+      return rounds_.store(row, {.time = row.ballot.hlc, .verb = Verb::kCheck, .passes_flush = 1});
+    auto* const causal = std::get_if<CausalPutRequest>(&commands.front().request);
+    if (causal != nullptr && mode == Mode::kWeak)
+      causal->sent = storage::RecordView::parse(key.record)->causal;
+    runtime_.metrics.read_repairs += !key.has_effect && !is_heal();
+    // A command that has joined after the ask may have come after the flush.
+    rounds_.store(row,
+                  {.time = key.alive_until,
+                   .verb = mode == Mode::kWeak ? Verb::kWeak
+                           : key.has_effect    ? Verb::kStore
+                                               : Verb::kSettle,
+                   .passes_flush = mode == Mode::kWrite && !commands.back().has_joined},
+                  std::move(key.record));
+  };
+  co_await rounds_.each(begin, [this](Row& row, News news) { on_stored(row, news); });
+  drop_commands();
+}
+
+void Batch::on_stored(Row& row, News news) {
+  Command& first = commands.front();
+  const bool is_weak_update = mode == Mode::kWeak && first.as<CausalPutRequest>() != nullptr;
+  const auto kept_write = [&] {
+    pb::KeptWrite write;
+    write.set_partition(row.round.partition());
+    write.set_key(row.key);
+    write.set_record(std::move(row.record));
+    return write;
+  };
+  // An update keeps its version, so it would be refused again.
+  if (news == News::kBusy || (news == News::kRefused && is_weak_update && row.round.refused != 0)) {
+    past = {};
+    return carry_over(Mode::kWrite);
+  }
+  if (news == News::kRefused) return store_again(row);
+  if (news == News::kFailed) return fail(row, *row.error);
+  if (news == News::kLacking) {
+    context_.stand_ins.keep({first.id, first.deadline, kept_write(),
+                             context_.stand_ins.for_partition(row.round.partition()),
+                             row.quorum.lacks(row.round.answered),
+                             std::get<PutReply>(*run_.outcomes.front().reply)});
+    coordinator_.on_answered(first);
+    return rounds_.close(row);
+  }
+  // A large value can outlast the time for which readers doubt an owner that has restarted. Then
+  // all holders must take the store, to show that they have kept the hold.
+  if (const ReplicaSet doubted = row.promised & ~row.round.answered;
+      doubted != 0 && rounds_.terms.holds && runtime_.keeps(Rule::kDoubtRestarted) &&
+      now() - rounds_.began > request_timeout(*context_.cluster.view)) {
+    if ((doubted & row.round.awaited()) == 0) fail(row, passed_pipeline_error());
+    return;
+  }
+  if (row.had_value && mode == Mode::kWeak)
+    std::get<PutReply>(*run_.outcomes.front().reply).existed = true;
+  if (is_weak_update && !row.round.majority().is_met_by(row.round.answered))
+    context_.stand_ins.await_majority(row.id, row.round, kept_write());
+  // Else each read would bring a large root until the next write.
+  if (key_of(row).needs_checkpoint) context_.run(rewrite(row.key), [](Reply&) {});
+  answer_row(row);
+}
+
+void Batch::answer_row(Row& row) {
+  if (is_heal()) return end_heal(row, row.round.failed);
+  for_each_on(row, [&](uint32_t i) { answer(commands[i], std::move(run_.outcomes[i])); });
+  leave(row);
+}
+
+// ---- The store of transactions
+
+Task<> Batch::commit() {
+  stage_ = Stage::kIntending;
+  cut(run_.outcomes.size());
+  const bool has_intents = std::ranges::any_of(run_.keys, &KeyRun::is_intent);
+  const auto check = [this](Row& row) {
+    rounds_.store(row, {.time = row.ballot.hlc, .verb = Verb::kCheck});
+  };
+  const auto intend = [&](Row& row) {
+    KeyRun& key = key_of(row);
+    key.base = {};
+    if (commands.empty()) return;
+    if (key.is_intent) {
+      rounds_.store(row,
+                    {.time = key.alive_until,
+                     .lease_ms = lease_ms_of(rounds_.terms.lease),
+                     .verb = Verb::kIntend},
+                    std::move(key.record));
+    } else if (!key.record.empty()) {
+      rounds_.store(row, {.time = key.alive_until, .verb = Verb::kSettle}, std::move(key.record));
+    } else if (!has_intents) {
+      check(row);  // then the moment is that of the last ask
+    }
+  };
+  const auto validate = [&](Row& row) {
+    if (!commands.empty() && !key_of(row).is_intent && runtime_.keeps(Rule::kValidateRead))
+      check(row);
+  };
+  const auto judge = [this](Row& row, News news) {
+    const bool may_fail = row.store.verb == Verb::kIntend && !runtime_.keeps(Rule::kValidateWritten);
+    if (news == News::kEnough || (news == News::kRefused && may_fail)) return rounds_.close(row);
+    if (news == News::kRefused) return try_again(std::chrono::microseconds(1 + runtime_.env.random() % 2000));
+    fail_alone(as_refusal(*row.error));
+  };
+  co_await rounds_.each(intend, judge);
+  if (has_intents) co_await rounds_.each(validate, judge);
+  if (has_intents && !drop_overdue() && !commands.empty()) co_await decide();
+  if (!has_intents) answer_all();
+  if (has_intents && stage_ != Stage::kDeciding) co_await resolve();
+}
+
+// It stays in kDeciding if nobody can tell what the decision is.
+Task<> Batch::decide() {
+  assert(stage_ == Stage::kIntending && !commands.empty());
+  stage_ = Stage::kDeciding;
+  // For whoever has to finish it (repair/sweeper.h).
+  storage::CollectionWriter writer;
+  for (const KeyRun& key : run_.keys) {
+    if (key.is_intent) writer.add(key.name);
+  }
+  const std::string written = writer.take();
+  // Whoever aborts it takes a higher ballot, so this one is the first, and needs no promise.
+  const storage::Version ballot = rows_.front().ballot;
+  Rounds rounds(context_);
+  rounds.rows.emplace_back(context_.links, run_.decision);
+  bool is_aborted = false;
+  const auto begin = [&](Row& row) {
+    rounds.store(row, {.verb = Verb::kStore}, storage::encode({.version = ballot}) + written);
+  };
+  co_await rounds.each(begin, [&](Row& row, News news) {
+    // By an abort, or only by a floor.
+    if (news == News::kRefused) {
+      return rounds.park(
+          row, {.request = PutRequest{row.key, written, false, {}, {}, {}}, .commits = ballot.hlc},
+          [&](Reply& reply) { is_aborted = std::get<PutReply>(reply).existed; });
+    }
+    rounds.close(row);
+    if (news == News::kFailed)
+      return fail(row.error->code == ErrorReply::kDiskFull ? *row.error : undecided_error());
+    has_committed_ = !is_aborted;
+    stage_ = Stage::kIntending;
+    if (is_aborted) try_again();
+  });
+  if (has_committed_ && !runtime_.keeps(Rule::kKeepDecision))
+    context_.run(deletion(run_.decision), [](Reply&) {});
+}
+
+// Under the same ballot, which ends the locks.
+Task<> Batch::resolve() {
+  constexpr Duration kPatience = 2 * kLeaseMax;
+  assert(has_committed_ || commands.empty());
+  stage_ = Stage::kResolving;
+  const CoordinatorContext::Decision decision =
+      has_committed_ ? std::optional<std::string>("") : std::nullopt;
+  if (has_committed_) rounds_.terms.level = commands.front().level();
+  const bool is_strict = exceeds_majority(rounds_.terms.level, *context_.cluster.view);
+  if (!is_strict) rounds_.terms.level = {};
+  bool is_resolved = true;
+  const auto begin = [&](Row& row) {
+    resolving_until_ = now() + kPatience;
+    if (row.store.verb == Verb::kIntend) {
+      std::string unused;
+      storage::RecordView record =
+          storage::resolved(row.key, *storage::RecordView::parse(row.record), decision, unused);
+      record.version = row.ballot;
+      rounds_.store(row, {.verb = Verb::kSettle}, storage::encode(record));
+    } else {
+      rounds_.release(row);
+    }
+    // Whatever the clients send next waits for the locks, and finds the new values.
+    if (&row == &rows_.back() && !is_strict) answer_all();
+  };
+  co_await rounds_.each(begin, [&](Row& row, News news) {
+    is_resolved &= news != News::kFailed;
+    if (news == News::kEnough && has_committed_ && key_of(row).needs_checkpoint)
+      context_.run(rewrite(row.key), [](Reply&) {});
+    rounds_.release(row);
+    if (news != News::kRefused) return;
+    // Its epoch is over. Or another ballot has passed the lock, and may have given up since.
+    context_.note(run_.decision, decision);
+    Command command = rewrite(row.key);
+    command.set_level(rounds_.terms.level);
+    rounds_.park(row, std::move(command));
+  });
+  is_resolved ? answer_all() : fail(unresolved_error());
+  if (is_resolved && has_committed_) context_.run(deletion(run_.decision), [](Reply&) {});
+}
+
+}  // namespace torc::node

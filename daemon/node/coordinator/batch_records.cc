@@ -1,0 +1,369 @@
+// What a Batch makes of the records that the owners have sent: the rules by which one of them is
+// the base of its commands.
+#include <algorithm>
+#include <cassert>
+#include <utility>
+
+#include "daemon/node/base/key_log.h"
+#include "daemon/node/coordinator/coordinator.h"
+#include "daemon/node/values/causal_write.h"
+#include "storage/intent.h"
+#include "storage/reconcile.h"
+
+namespace torc::node {
+namespace {
+
+// Whether its holders would know of a pipeline that holds the key.
+bool rules_out_hold(const Row& row, const Copy& copy) {
+  // If all owners have it, those that have lost a hold refuse its store, and are a majority.
+  return (copy.holders & row.heard.restarted) == 0 || copy.holders == row.round.all() ||
+         row.round.majority().is_met_by(copy.holders & ~row.heard.restarted);
+}
+
+// As in KeyRun.
+uint64_t closed_by_all(const Row& row) {
+  const ReplicaSet all = row.round.all();
+  return row.round.answered == all && row.round.compared() == all ? row.heard.closed_lowest : 0;
+}
+
+// A copy that nobody holds. REQUIRES: `intent` is whole.
+Copy resolved_copy(std::string_view key, const Copy& intent,
+                   const CoordinatorContext::Decision& decision) {
+  const storage::RecordView held = intent.view();
+  std::string value;
+  std::string log;
+  storage::RecordView record = storage::resolved(key, held, decision, value);
+  if (held.old) {
+    record.log = log = KeyLog::of(held).encode(held.version, false);
+    record.old.reset();
+  }
+  Copy copy{storage::encode(record)};
+  copy.bytes = copy.record.size();
+  return copy;
+}
+
+}  // namespace
+
+// ---- Without a ballot
+
+void Batch::judge_read(Row& row) {
+  const Round& round = row.round;
+  const auto go_on_with_ballot = [&] { on_asked(row, News::kBusy); };
+  if (past.lacked_time && rounds_.hears_others(row)) return;
+  const bool is_weak = !row.quorum.are_majorities() || !runtime_.keeps(Rule::kReadAgreed);
+  const Quorum& majority = round.majority();
+  // Above a majority it is to see what a weak write has left with one owner.
+  Copy* held = is_weak || rounds_.terms.level.kind != Level::kQuorum
+                   ? &row.copies.newest(round.compared(), runtime_.keeps(Rule::kPreferBytes))
+                   : row.copies.held_by(majority);
+  if (held == nullptr ||
+      (!is_weak && !(majority.is_met_by(held->holders) && rules_out_hold(row, *held)))) {
+    if (!rounds_.hears_others(row)) go_on_with_ballot();
+    return;
+  }
+  take_time(row);
+  KeyRun& key = key_of(row);
+  key.knows_time |= is_weak && row.payer != Row::Payer::kRow;
+  std::optional<Copy> before;  // an intent
+  bool needs_value = row.wanted == storage::Wanted::kWhole &&
+                     (row.payer != Row::Payer::kClient ||
+                      held->bytes <= commands[rounds_.index_of(row)].as<GetRequest>()->bytes_max);
+  if (!storage::is_bare_value(held->record)) {
+    if (!held->view().lock.empty()) {
+      if (!is_weak && runtime_.keeps(Rule::kWaitForDecision)) return go_on_with_ballot();
+      if (!held->is_whole()) return rounds_.fetch(row, *held);
+      held = &before.emplace(resolved_copy(row.key, *held, std::nullopt));
+    }
+    const storage::RecordView record = held->view();
+    const uint64_t expires_at = record.expires_at();
+    const bool is_over = expires_at != 0 && !record.is_live(key.past_ms);
+    const bool lacks_time = expires_at > key.past_ms && !key.knows_time;  // as the run will find
+    // Once the floors of all owners have passed it, none holds a renewal or will take one.
+    const bool may_stay_over = row.heard.floor_lowest >= expires_at;
+    if (is_over && !lacks_time && !is_weak && runtime_.keeps(Rule::kEndIsWritten) &&
+        (!may_stay_over || held->holders != round.all())) {
+      if (!may_stay_over || !rounds_.hears_others(row)) go_on_with_ballot();
+      return;
+    }
+    needs_value &= !is_over && !lacks_time;
+  }
+  if ((needs_value || key.lacks_value) && !held->is_whole()) return rounds_.fetch(row, *held);
+  for_each_of(is_weak || held->bytes == 0 || before ? 0 : round.answered & ~held->holders,
+              [&](uint32_t owner) {
+                ++runtime_.metrics.read_repairs;
+                if (!held->is_whole() || runtime_.is_large(row.key.size() + held->bytes))
+                  return context_.missed.missed(round.link(owner).member, row.key);
+                context_.links.send(round.link(owner), round.epoch(),
+                                    {.time = row.heard.closed_lowest, .verb = Verb::kRepair},
+                                    row.key, held->record);
+              });
+  row.is_steady =
+      majority.is_met_by(held->holders & ~row.heard.unsteady) || !runtime_.keeps(Rule::kSteadyReads);
+  if (is_transaction_) {
+    // A key that is absent twice may have been written and flushed in between.
+    const storage::Version version = std::max(held->view().version, {key.flush, {}});
+    const bool is_same = std::exchange(row.seen, version) == version && looks_ > 0;
+    has_changed_ |= !row.is_steady && !is_same;
+  }
+  row.granted = before ? nullptr : held;
+  grant(row, *held);
+}
+
+// Reads all living owners, and sends the newest record to those that lack it.
+Task<> Batch::heal() {
+  ReplicaSet failed = 0;
+  const bool is_page = storage::is_page_key(heal_->key);
+  const auto go_on_with_ballot = [&] {
+    // Only checkpoints give a page its version, and the last one wins.
+    is_page ? fail({ErrorReply::kUnavailable, "the page has changed meanwhile"})
+            : carry_over(Mode::kWrite);
+  };
+  const auto judge = [&](Row& row, News news) {
+    if (news == News::kFailed) return fail(*row.error);
+    if (news != News::kEnough) return go_on_with_ballot();
+    failed |= row.round.failed;
+    if (row.stage == Row::Stage::kStoring) return end_heal(row, failed);
+    Copy& newest = row.copies.newest(row.round.all());
+    if (can_trim(newest.view(), closed_by_all(row))) return go_on_with_ballot();
+    if ((row.round.answered & ~newest.holders) == 0) return end_heal(row, failed);
+    // Else it may be a write that has failed, and a round that has not seen it may be under way.
+    if (!row.quorum.is_met_by(newest.holders) && runtime_.keeps(Rule::kRepairFromMajority) &&
+        !is_page) {
+      return go_on_with_ballot();
+    }
+    if (!newest.is_whole()) return rounds_.fetch(row, newest);
+    // A page cannot go on with a ballot if one owner's fence lags. At worst it comes back as garbage.
+    const uint64_t closed = is_page ? row.heard.closed_highest : row.heard.closed_lowest;
+    rounds_.store(row, {.time = closed, .verb = Verb::kRepair}, std::move(newest.record),
+                  newest.holders | failed);
+  };
+  co_await rounds_.each([this](Row& row) { rounds_.ask(row); }, judge);
+  drop_commands();
+}
+
+void Batch::end_heal(Row& row, ReplicaSet failed) {
+  const Round& round = row.round;
+  const std::optional<uint32_t> member = round.index_of(heal_->member);
+  Reply reply = IntegerReply{row.stage == Row::Stage::kStoring ? 1 : 0};
+  if (failed != 0) {
+    reply = ErrorReply{round.full != 0 ? ErrorReply::kDiskFull : ErrorReply::kError,
+                       "storage failed: " + round.names(failed)};
+  } else if (member && (round.answered >> *member & 1) == 0) {
+    reply = ErrorReply{ErrorReply::kUnavailable, round.names(1u << *member) + " does not answer"};
+  }
+  answer(commands.front(), {std::move(reply)});
+  rounds_.release(row);
+}
+
+// ---- Under a promise
+
+void Batch::judge_promise(Row& row) {
+  if (past.lacked_time && mode == Mode::kWrite && rounds_.hears_others(row)) return;
+  take_time(row);
+  KeyRun& key = key_of(row);
+  key.is_blind = row.wanted == storage::Wanted::kIfTyped;
+  key.must_store = key.is_agreed = false;
+  row.granted = nullptr;
+  if (Copy none; key.is_blind) return grant(row, none);
+  assert(row.ballot && row.round.majority().is_met_by(row.round.answered));
+  Copy& base = row.copies.newest(row.round.compared(), runtime_.keeps(Rule::kPreferBytes));
+  // Since this record was read, its deletion may have reached all owners and been purged.
+  if (const ReplicaSet absent = row.copies.absent() & row.round.compared();
+      base.bytes != 0 && (absent & ~row.were_absent) != 0 && !row.quorum.is_met_by(base.holders) &&
+      runtime_.keeps(Rule::kAskAfterAbsent)) {
+    row.were_absent |= absent;
+    return rounds_.ask_again(row);
+  }
+  const storage::RecordView record = base.view();
+  // A weak write has passed the promises.
+  if (const uint64_t newest = storage::newest_hlc(record); newest >= row.ballot.hlc) {
+    if (runtime_.observe(newest)) return rounds_.retry(row);
+    return rounds_.fail(row, {ErrorReply::kUnavailable,
+                              "the key was written by a clock that is far ahead of this one"});
+  }
+  const bool is_intent = !record.lock.empty();
+  if (is_intent && rounds_.terms.holds) return on_asked(row, News::kBusy);
+  if (!base.is_whole() && (is_intent || is_transaction_ || key.lacks_value))
+    return rounds_.fetch(row, base);
+  if (!rounds_.has_room_for(row, row.needed_room)) return;
+  if (is_intent) return pass_intent(row, base);
+  if (!look_up_sent(row, record)) return;
+  key.is_agreed = rounds_.is_enough(row, base.holders);
+  // Else another record, or an earlier store of these commands, could yet win.
+  const bool is_final = key.is_agreed && rules_out_hold(row, base) &&
+                        (row.heard.unsteady == 0 || !runtime_.keeps(Rule::kReadsWait)) &&
+                        (past.sent.empty() || record.version.hlc >= past.sent.back().ballot);
+  key.must_store = !is_final && runtime_.keeps(Rule::kStoreUnlessAgreed);
+  row.granted = &base;
+  grant(row, base);
+}
+
+// This batch has the key's lock, so the transaction has lost it. One that has not committed by now
+// is aborted, by a fence on its decision.
+void Batch::pass_intent(Row& row, const Copy& intent) {
+  const std::string name = storage::decision_key_of(intent.view());
+  if (const auto known = context_.decisions.find(name); known != context_.decisions.end()) {
+    Copy base = resolved_copy(row.key, intent, known->second);
+    key_of(row).must_store = true;
+    if (look_up_sent(row, base.view())) grant(row, base);
+    return;
+  }
+  // Its commit needs no promise.
+  if (storage::is_decision_key(name)) runtime_.observe(storage::ballot_of_decision(name).hlc);
+  rounds_.keep_locks();
+  // A decision that was deleted looks like an abort. But then its intents are resolved under a
+  // ballot above that of any batch that still sees one, and such a batch answers only after a store.
+  using enum Command::Rewrite;
+  rounds_.park(row, rewrite(name, runtime_.keeps(Rule::kAbortIsWritten) ? kFence : kUnlessAgreed),
+               [this, name](Reply& reply) {
+                 const auto& read = std::get<GetReply>(reply);
+                 const std::string text(storage::is_old_decision_key(name) ? read.value() : "");
+                 context_.note(name, read.found ? std::optional(text) : std::nullopt);
+               });
+}
+
+// Whether an earlier store of these commands counts. False: nobody can tell, and they have ended.
+bool Batch::look_up_sent(const Row& row, const storage::RecordView& base) {
+  happened_ = nullptr;
+  if (!past.is_bound()) return true;
+  const auto end_with = [this](const ErrorReply& error) {
+    fail(error);
+    return false;
+  };
+  // The log has gone with the record. Blind writes count as just before the flush.
+  if (past.flush != key_of(row).flush && runtime_.keeps(Rule::kUnknownAfterFlush)) {
+    if (past.hold != 0 || !are_all_blind())
+      return end_with({ErrorReply::kTimeout, "the database was flushed meanwhile"});
+    happened_ = &past.sent.front().outcomes;
+    return true;
+  }
+  const KeyLog log = KeyLog::of(base, row.heard.closed_highest);
+  const uint64_t own = log.last_of(writer());
+  const auto found = std::ranges::find_if(
+      past.sent, [&](const Sent& sent) { return sent.ballot == own || sent.ballot == log.base; });
+  if (past.hold != 0 && runtime_.keeps(Rule::kRetryUnderHold)) {
+    ReplicaSet holders = 0;
+    for (const NodeId member : past.holders) {
+      if (const auto owner = row.round.index_of(member)) holders |= 1u << *owner;
+    }
+    // Whoever has passed the hold, or read other owners, may have seen later commands of the
+    // pipeline without these.
+    const bool is_passed = found == past.sent.end() && base.version.hlc >= past.hold &&
+                           base.version != storage::Version{past.hold, context_.cluster.self};
+    if (is_passed || !row.round.majority().of_old().is_met_by(holders))
+      return end_with(passed_pipeline_error());
+  }
+  if (past.sent.empty()) return true;
+  const uint64_t first = past.sent.front().ballot;
+  if (found != past.sent.end()) {
+    if (runtime_.keeps(Rule::kFindInLog)) happened_ = &found->outcomes;
+  } else if (log.base >= first && are_all_blind()) {
+    // Whether or not they were stored: they count as just before that write, and nobody saw them.
+    if (runtime_.keeps(Rule::kFindBase)) happened_ = &past.sent.front().outcomes;
+  } else if (std::max({log.base, log.forgotten, own}) >= first &&
+             runtime_.keeps(Rule::kUnknownAfterSet)) {
+    return end_with({ErrorReply::kTimeout, "the key was overwritten meanwhile"});
+  }
+  return true;
+}
+
+// ---- For the run
+
+void Batch::take_time(const Row& row) {
+  KeyRun& key = key_of(row);
+  const bool has_read = row.round.answered != 0;
+  // Reads that are to be of one moment go by the time at which they began.
+  if ((!now_ms_ || rounds_.terms.writes.empty()) && std::exchange(timed_at_, now()) != now())
+    now_ms_ = context_.expiry.now_ms();
+  const uint64_t told_ms = has_read && row.heard.time_lowest != UINT64_MAX ? row.heard.time_lowest : 0;
+  key.knows_time = now_ms_ || told_ms != 0;
+  key.past_ms = std::max(now_ms_.value_or(told_ms), has_read ? row.heard.floor_lowest : 0);
+  key.purged = has_read ? row.heard.closed_highest : 0;
+  key.closed_by_all = closed_by_all(row);
+  key.flush = context_.cluster.newest_view().last_flush_of(row.key);
+}
+
+void Batch::grant(Row& row, Copy& base) {
+  KeyRun& key = key_of(row);
+  key.ballot = row.ballot;
+  key.base = std::move(base);
+  rounds_.close(row);
+  if (!is_transaction_) return;
+  // Its bytes count here, in place of a permit. They are fetched once, and stored in the intent.
+  row.permit = {};
+  row.granted = nullptr;
+  more_time_ += 4 * carrying_time(key.base.record.size());
+  constexpr size_t kBytesMax = TransactionRequest::kBytesMax;
+  constexpr size_t kAlwaysBytes = 64 << 10;
+  if (!count(row, key.base.record.size())) return;
+  if (needed_bytes_ > kBytesMax) return fail_alone(too_large_error("read", kBytesMax));
+  if (read_bytes_ > 2 * kBytesMax)
+    return fail_alone(too_large_error("read or replace", 2 * kBytesMax));
+  if (read_bytes_ > kAlwaysBytes && context_.transaction_bytes > 2 * kBytesMax)
+    try_again(kRetrySoon);
+}
+
+bool Batch::count(Row& row, size_t bytes) {
+  constexpr size_t kHeadBytes = 128;  // of a record, which do not count for its client
+  bytes -= std::min(bytes, kHeadBytes);
+  const size_t more = bytes - std::exchange(row.counted_bytes, bytes);
+  read_bytes_ += more;
+  needed_bytes_ += row.is_needed ? more : 0;
+  context_.transaction_bytes += more;
+  return bytes != 0;
+}
+
+void Batch::forget(Row& row) {
+  rounds_.release(row);
+  count(row, 0);
+  key_of(row).base = {};
+}
+
+// It keeps the keys that it has, so that the next run takes the same way.
+bool Batch::add_keys_of_transactions() {
+  std::vector<std::pair<std::string_view, bool>> names;  // and whether the value is of no use
+  const auto add = [&](std::string_view name, bool needs_value) {
+    if (!std::ranges::binary_search(rows_, name, {}, &Row::key)) names.emplace_back(name, !needs_value);
+  };
+  for (const Command& command : commands) {
+    for (const auto& key : command.transaction()->keys) add(key.name, key.needs_value);
+  }
+  for (const auto& unnamed : run_.unnamed) {
+    for (const std::string& name : unnamed) add(name, true);
+  }
+  if (names.empty()) return false;
+  if (commands.size() > 1 || !run_.unnamed.empty()) std::ranges::sort(names);
+  names.erase(std::ranges::unique(names, {}, &decltype(names)::value_type::first).begin(), names.end());
+  if (names.size() >= Rounds::kOpenMax && !run_.unnamed.empty()) more_time_ += names.size() * kTimePerKey;
+
+  std::vector<Row> rows = std::exchange(rows_, {});
+  std::vector<KeyRun> keys = std::exchange(run_.keys, {});
+  rows_.reserve(rows.size() + names.size());
+  run_.keys.reserve(rows_.capacity());
+  size_t key_bytes = 0;
+  for (size_t kept = 0, added = 0; kept < rows.size() || added < names.size();) {
+    if (added == names.size() || (kept < rows.size() && rows[kept].key < names[added].first)) {
+      rows_.push_back(std::move(rows[kept]));
+      run_.keys.push_back(std::move(keys[kept++]));
+    } else {
+      add_key(names[added].first);
+      Row& row = rows_.back();
+      row.is_needed = !names[added++].second;
+      row.wanted = row.is_needed || locks_keys() ? storage::Wanted::kWhole : storage::Wanted::kHead;
+    }
+    key_bytes += rows_.back().key.size();
+  }
+  if (locks_keys()) {
+    // The more keys, the dearer their renewal. Those that wait for a dead one must still have time.
+    rounds_.terms.lease = std::min<Duration>(kLeaseMax + rows_.size() * std::chrono::microseconds(25),
+                                             7 * kLeaseMax / 2);
+    rounds_.keep_locks();
+  }
+  if (rows_.size() > TransactionRequest::kKeysMax || key_bytes > TransactionRequest::kKeyBytesMax) {
+    fail_alone({ErrorReply::kTooBig,
+                "the transaction would use more than 100,000 keys, or 8 MiB of them"});
+  }
+  return true;
+}
+
+}  // namespace torc::node

@@ -1,0 +1,248 @@
+// Rounds: the two rounds of the protocol, ask and store, for many keys at once: with one ballot, one
+// timer, and a row for each key. It repeats what is lost, turns to other owners, and follows the
+// epochs. Its caller is a Task, which hears what has come of each row, and decides.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "daemon/node/coordinator/context.h"
+#include "daemon/node/coordinator/copies.h"
+#include "daemon/node/owners/request_rules.h"
+
+namespace torc::node {
+
+// What has come of a row. It stays open until its caller closes it.
+enum class News : uint8_t {
+  kNone,
+  kEnough,   // owners have answered, or what it was parked for has ended
+  kBusy,     // another has the key; a read or a weak write needs a ballot
+  kRefused,  // a store, or its epoch is over. It may count all the same
+  kLacking,  // a sloppy store has too few owners, and enough stand-ins
+  kLarge,    // the record needs more room, and the row may take no permit
+  kFailed,   // see `Row::error`
+};
+
+struct Row {
+  enum class Stage : uint8_t { kClosed, kWaiting, kAsking, kStoring, kParked };
+  // Who has a permit for a large record.
+  enum class Payer : uint8_t { kRow, kClient, kNobody };
+
+  Row(Links& links, std::string_view name) : key(name), round(links) {}
+  bool is_open() const { return stage != Stage::kClosed; }
+
+  // ---- Set by the caller
+  std::string key;
+  storage::Wanted wanted = storage::Wanted::kWhole;
+  bool may_retry = false;  // as in RequestHead
+  Payer payer = Payer::kRow;
+  size_t room = 0;  // for its record
+
+  // ---- The round
+  Round round;
+  Quorum quorum{};
+  RoundId id = 0;
+  Stage stage = Stage::kClosed;  // it waits for owners or the clock; is parked for another command
+  News news = News::kNone;
+  bool is_asked = false;  // its answers stand, or are coming
+  bool is_touched = false;
+  bool is_late = false;  // the owners have had their usual time
+  uint32_t tries = 0;
+  uint32_t doubts = 0;  // as in the context
+  Instant sent_at{};
+  Instant wake_at{};
+  Duration retry_delay{};
+  std::unique_ptr<ErrorReply> error{};
+
+  // ---- Ask
+  storage::Version ballot{};
+  ReplicaSet locked = 0;       // were asked under it, and sent no store
+  ReplicaSet were_absent = 0;  // had no record in an earlier round of it
+  Copies copies{};
+  // Of the owners that have answered.
+  struct Heard {
+    uint64_t closed_lowest = UINT64_MAX;
+    uint64_t closed_highest = 0;
+    uint64_t floor_lowest = UINT64_MAX;
+    uint64_t time_lowest = UINT64_MAX;  // none knows the time
+    ReplicaSet unsteady = 0;            // as their ReplyHead says
+    ReplicaSet restarted = 0;           // as their BatchReply says
+  } heard{};
+  struct Fetch {
+    ReplicaSet whole = 0;     // are asked for the value, and the others for the head
+    ReplicaSet awaited = 0;   // of those
+    ReplicaSet asked = 0;     // ever, with enough room
+    Instant since{};
+  } fetch{};
+  Permit permit{};
+  size_t lacked_bytes = 0;  // see News::kLarge
+
+  // ---- Store
+  RequestHead store{};  // its verb is kRead until then
+  std::string record{};
+  ReplicaSet promised = 0;  // had answered the ask
+  ReplicaSet holders = 0;   // have the record already
+  bool had_value = false;   // as an owner has answered a weak deletion
+
+  // ---- What a Batch notes
+  Copy* granted = nullptr;  // among the copies; the run has its bytes
+  size_t needed_room = 0;   // for the record that the run has made
+  bool is_steady = false;   // its value stood already when the reads began
+  bool is_needed = false;   // a transaction looks at its value
+  storage::Version seen{};  // in the last look of a transaction
+  size_t counted_bytes = 0;
+};
+
+class Rounds final : public Part {
+ public:
+  // So many rows are open at most, so that many take neither all memory nor a whole turn.
+  static constexpr size_t kOpenMax = 1024;
+
+  // For all rows. They may change between two rounds.
+  struct Terms {
+    enum class Ballot : uint8_t { kNone, kPromised, kWeak } ballot = Ballot::kNone;
+    Level level{};
+    bool needs_majority = true;         // at any level
+    const HealRequest* heal = nullptr;  // it waits for all that live
+    bool holds = false;                 // its locks stop reads, and it waits for none
+    bool gives_way = false;             // it waits for no lock
+    bool is_shared = false;             // no row may wait for a permit
+    bool has_sent = false;              // an owner may have a record: to wait beats to fail
+    bool is_ordered = false;            // a retry of its store may well end in a timeout
+    Duration lease{};                   // zero: by the usual time of a round
+    uint32_t tries = 0;                 // before this one
+    std::vector<uint64_t> writes{};     // as in Links: reads tell whether they are steady since
+    uint32_t connection = 0;
+  };
+
+  explicit Rounds(CoordinatorContext& context)
+      : began(context.runtime.now.at), context_(context), runtime_(context.runtime) {}
+  ~Rounds() override;
+
+  Terms terms;
+  Instant began;
+  std::vector<Row> rows;  // none may move while it is open
+  // Called when the timer fires, before the rows are looked at.
+  std::function<void()> on_wake;
+
+  // Has `begin` open each row or leave it, and tells `judge` their news until all are closed.
+  template <typename Begin, typename Judge>
+  Task<> each(Begin begin, Judge judge) {
+    for (size_t next = 0;;) {
+      shared_ballot_ = 0;
+      while (next < rows.size() && has_room()) begin(rows[next++]);
+      shared_ballot_.reset();
+      while (Row* const row = next_with_news()) judge(*row, std::exchange(row->news, News::kNone));
+      if (open_ == 0 && next >= rows.size()) co_return;
+      if (next >= rows.size() || !has_room()) co_await signal_;
+    }
+  }
+  Task<> pause(Duration duration);
+
+  // ---- These open a row
+
+  // For a promise if the terms have a ballot, and for the record.
+  void ask(Row& row);
+  // Under the ballot of its ask, if it had one. `holders` have the record already.
+  void store(Row& row, RequestHead head, std::string record = {}, ReplicaSet holders = 0);
+  // Its ask goes on, with the answers that it had.
+  void reopen(Row& row);
+  // `then` gets the reply, unless that is an error.
+  void park(Row& row, Command&& command, InnerRequests::Then then = {});
+
+  // ---- While it asks; more news follows
+
+  void ask_again(Row& row);  // under the same ballot
+  void retry(Row& row);      // under a higher one
+  // False: nobody is left who is worth the wait.
+  bool hears_others(Row& row);
+  // Of a record of which it has only the head.
+  void fetch(Row& row, const Copy& copy);
+  bool has_room_for(Row& row, size_t bytes);
+  void fail(Row& row, ErrorReply error);
+
+  void close(Row& row);
+  // Also ends its lock. It can be asked anew.
+  void release(Row& row);
+  // Releases and removes the rows from this one on.
+  void truncate(size_t size);
+  // From now on the locks are renewed.
+  void keep_locks();
+  void wake_at(Instant time);
+
+  bool is_enough(const Row& row, ReplicaSet owners) const;
+  // Its promises are of other owners, or from before a flush.
+  bool is_outdated(const Row& row) const;
+  size_t index_of(const Row& row) const { return static_cast<size_t>(&row - rows.data()); }
+  // While a large record crosses the network, the deadline begins anew.
+  Instant extended_until() const { return extended_until_; }
+  // For a row that is open at its deadline.
+  ErrorReply overdue_error(const Row& row) const;
+
+  // ---- Events of open rows. They only note what has happened.
+  void on_answer(Row& row, NodeId from, const ReplyHead& head, std::string_view record,
+                 const pb::BatchReply& reply);
+  void on_view_changed(Row& row);
+  void on_clock_ready(Row& row);
+  void on_liveness_changed(Row& row);
+  void on_peer_lost(Row& row, const Address& peer);
+  void on_deadline(uint64_t cookie) override;
+
+ private:
+  using Stage = Row::Stage;
+
+  bool has_room() const { return open_ < kOpenMax && open_bytes_ < (32 << 20); }
+  void begin(Row& row);
+  bool has_enough_owners(Row& row);
+  bool take_ballot(Row& row);
+  // Late replies to the round before count no more.
+  void next_round(Row& row, Stage stage);
+  void enter(Row& row, Stage stage);
+  void begin_asking(Row& row);
+  void begin_storing(Row& row);
+  void send_ask(Row& row, ReplicaSet owners);
+  void send_store(Row& row, ReplicaSet owners);
+  void send_lease(const Row& row, Verb verb);
+  void take_record(Row& row, uint32_t owner, const ReplyHead& head, std::string_view record,
+                   const pb::BatchReply& reply);
+  void fetch_from(Row& row, uint32_t owner);
+
+  void touch(Row& row, News news = News::kNone);
+  Row* next_with_news();
+  void advance_asking(Row& row);
+  void advance_storing(Row& row);
+  bool is_store_hopeful(const Row& row) const;
+  void note_missed(const Row& row);
+
+  void wake(Row& row);
+  void wake_after(Row& row, Duration delay) { wake_at(row.wake_at = now() + delay); }
+  // The owners to or from which a large message of its round passes, and when one last did.
+  std::pair<ReplicaSet, Instant> moving(const Row& row, ReplicaSet owners) const;
+  Instant now() const { return runtime_.now.at; }
+
+  CoordinatorContext& context_;
+  Runtime& runtime_;
+  Signal signal_{context_.scheduler};
+  Instant extended_until_{};
+  std::optional<uint64_t> shared_ballot_;  // while rows begin together; 0: none has taken one yet
+  size_t open_ = 0;
+  size_t open_bytes_ = 0;  // of the records that were sent since none was open
+  size_t open_from_ = 0;   // all open rows stand between these
+  size_t open_until_ = 0;
+  std::vector<uint32_t> touched_;
+  size_t looked_at_ = 0;  // of these
+  Instant renew_at_ = kNever;
+  Instant paused_until_{};
+  Instant timer_at_ = kNever;
+  Deadlines::Handle timer_ = 0;
+};
+
+// How long to wait for owners that usually take so long.
+constexpr Duration patience_for(Duration usual) {
+  return std::clamp<Duration>(usual, std::chrono::milliseconds(2), kResendAfter);
+}
+
+}  // namespace torc::node

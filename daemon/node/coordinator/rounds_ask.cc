@@ -1,0 +1,238 @@
+// The first round: promises, locks and records from the owners, and the fetch of a large value.
+#include <algorithm>
+#include <cassert>
+#include <utility>
+
+#include "daemon/node/coordinator/rounds.h"
+
+namespace torc::node {
+
+using storage::Wanted;
+
+void Rounds::ask(Row& row) {
+  assert(!row.is_open());
+  row.store = {};
+  begin(row);
+}
+
+void Rounds::retry(Row& row) {
+  ++row.tries;
+  ++runtime_.metrics.stale_retries;
+  begin(row);
+}
+
+void Rounds::reopen(Row& row) {
+  enter(row, Stage::kAsking);
+  wake_after(row, kRetrySoon);
+  touch(row);
+}
+
+bool Rounds::take_ballot(Row& row) {
+  if (terms.ballot == Terms::Ballot::kNone) return true;
+  // Nothing but its time orders a write against weak, backdated and handed-over ones.
+  if (terms.heal == nullptr && context_.clock.may_lag()) return false;
+  if (const uint32_t tries = terms.tries + row.tries; tries > 1) {
+    // From afar a ballot is old when it arrives, and would lose to those of the neighbours for
+    // ever. With equal leads, each would always have just promised itself more than the others ask
+    // for.
+    const auto times = static_cast<uint32_t>(1 + runtime_.env.random() % std::min(tries, 8u));
+    const Duration lead =
+        std::min(times * row.round.usual(&Link::read_limit, row.round.reachable()), kLeaseMax);
+    runtime_.hlc.observe(
+        std::max(storage::Hlc::from_ms(runtime_.time_ms() + lead / std::chrono::milliseconds(1)),
+                 runtime_.clock() + (uint64_t{times} << std::min(2 * tries, 12u))));
+  }
+  uint64_t hlc = shared_ballot_.value_or(0);
+  if (hlc == 0) {
+    const bool is_odd = terms.ballot == Terms::Ballot::kWeak && runtime_.keeps(Rule::kWeakApart);
+    hlc = context_.clock.mint(is_odd).value_or(0);
+  }
+  if (shared_ballot_) shared_ballot_ = hlc;
+  row.ballot = {hlc, context_.cluster.self};
+  return hlc != 0;
+}
+
+void Rounds::ask_again(Row& row) {
+  next_round(row, Stage::kAsking);
+  begin_asking(row);
+}
+
+void Rounds::begin_asking(Row& row) {
+  row.stage = Stage::kAsking;
+  if (terms.ballot == Terms::Ballot::kWeak ||
+      (row.wanted == Wanted::kIfTyped && !runtime_.keeps(Rule::kBlindAsks))) {
+    return touch(row, News::kEnough);
+  }
+  const ReplicaSet first = terms.heal != nullptr ? row.round.reachable()
+                           : row.locked != 0     ? row.locked
+                                                 : row.round.fastest(row.quorum);
+  row.copies.clear();
+  row.heard = {};
+  row.fetch = {.since = now()};
+  row.room = std::max(row.payer == Row::Payer::kClient ? row.room : 0,
+                      runtime_.config.summary_bytes_min);
+  if (row.wanted == Wanted::kWhole && terms.ballot == Terms::Ballot::kNone) {
+    const ReplicaSet sender = 1u << row.round.best_of(first & row.round.compared());
+    row.fetch.whole = row.fetch.asked = row.fetch.awaited = sender;
+  } else if (row.wanted == Wanted::kWhole) {
+    row.fetch.whole = row.round.all();
+  }
+  send_ask(row, first);
+  wake_after(row, patience_for(row.round.usual(&Link::read_limit, first)));
+}
+
+void Rounds::send_ask(Row& row, ReplicaSet owners) {
+  constexpr Duration kFirstLeaseMax = std::chrono::milliseconds(100);
+  Round& round = row.round;
+  RequestHead head{.round = row.id, .holds = terms.heal == nullptr && row.quorum.are_majorities()};
+  if (terms.ballot != Terms::Ballot::kNone) {
+    Duration lease = terms.lease;
+    if (const uint32_t tries = terms.tries + row.tries; lease == Duration()) {
+      const Duration cycle =
+          round.usual(&Link::read_limit, owners) + round.usual(&Link::store_limit, owners);
+      // A daemon that stalls takes its own pauses for slow rounds.
+      lease = std::clamp(4 * cycle, kLeaseMin, tries == 0 ? kFirstLeaseMax : kLeaseMax);
+      lease = std::min(lease * (1 << std::min(tries / 2, 6u)), kLeaseMax);
+    }
+    head = {.round = row.id,
+            .time = row.ballot.hlc,
+            .lease_ms = lease_ms_of(lease),
+            .verb = Verb::kAsk,
+            .may_retry = row.may_retry,
+            .holds = terms.holds,
+            .gives_way = terms.gives_way};
+    row.locked |= owners;
+  }
+  round.asked |= owners;
+  round.later &= ~owners;
+  for_each_of(owners, [&](uint32_t owner) {
+    Link& link = round.link(owner);
+    // Never 0, which would ask for no check.
+    if (!terms.writes.empty())
+      head.time = std::max<uint64_t>(link.number < terms.writes.size() ? terms.writes[link.number] : 0, 1);
+    const bool is_whole = (row.fetch.whole >> owner & 1) != 0;
+    head.wanted = is_whole ? Wanted::kWhole : std::min(row.wanted, Wanted::kHead);
+    head.record_bytes =
+        static_cast<uint32_t>(is_whole ? row.room : runtime_.config.summary_bytes_min);
+    context_.links.send(link, round.epoch(), head, row.key);
+  });
+}
+
+void Rounds::take_record(Row& row, uint32_t owner, const ReplyHead& head, std::string_view record,
+                         const pb::BatchReply& reply) {
+  const ReplicaSet bit = 1u << owner;
+  if (record.size() == head.record_bytes || head.record_bytes > row.room) row.fetch.awaited &= ~bit;
+  if (record.empty() && head.record_bytes != 0 && head.record_bytes <= kRecordBytesMax) {
+    // Its siblings alone are large, so it has to come whole from each owner.
+    if ((row.fetch.awaited & bit) != 0) return;
+    row.round.later |= bit;
+    if (has_room_for(row, head.record_bytes)) fetch_from(row, owner);
+    return;
+  }
+  if (head.record_bytes > kRecordBytesMax || !row.copies.add(owner, record, head.record_bytes)) {
+    row.round.failed |= bit;
+    return;
+  }
+  row.round.answered |= bit;
+  Row::Heard& heard = row.heard;
+  if (head.is_unsteady != 0) heard.unsteady |= bit;
+  if (reply.may_lack_holds() && runtime_.keeps(Rule::kDoubtRestarted)) heard.restarted |= bit;
+  heard.closed_lowest = std::min(heard.closed_lowest, reply.closed());
+  heard.closed_highest = std::max(heard.closed_highest, reply.closed());
+  heard.floor_lowest = std::min(heard.floor_lowest, reply.expiry_floor());
+  if (reply.expiry_time() != 0) heard.time_lowest = std::min(heard.time_lowest, reply.expiry_time());
+}
+
+void Rounds::advance_asking(Row& row) {
+  Round& round = row.round;
+  if (is_enough(row, round.answered)) return touch(row, News::kEnough);
+  if (!row.quorum.is_met_by(round.possible())) {
+    if (!row.quorum.is_met_by(round.all() & ~round.failed))
+      return fail(row, {ErrorReply::kError, "storage failed: " + round.who_answered()});
+    if (round.refused != 0) return retry(row);
+    if (round.failed == 0) return begin(row);  // owners have died
+  }
+  if (!row.quorum.is_met_by(round.answered | round.awaited())) send_ask(row, round.unasked());
+}
+
+bool Rounds::hears_others(Row& row) {
+  if (const ReplicaSet others = row.round.unasked()) {
+    send_ask(row, others);
+    row.is_late = false;
+    wake_after(row, patience_for(row.round.usual(&Link::read_limit, others)));
+  }
+  return row.round.awaited() != 0 && !row.is_late;
+}
+
+// ---- Large values
+
+void Rounds::fetch(Row& row, const Copy& copy) {
+  const Round& round = row.round;
+  const Row::Fetch& fetch = row.fetch;
+  // This daemon's own reads do not get lost; to read elsewhere, too, would make all of them slower.
+  const bool is_large = runtime_.is_large(copy.bytes);
+  const ReplicaSet sending = fetch.awaited & round.reachable();
+  Instant moved = std::max(fetch.since, moving(row, sending).second);
+  // It may be busy with the records before this one.
+  for_each_of(sending, [&](uint32_t owner) {
+    const Address address = context_.cluster.address_of(round.link(owner).member);
+    moved = std::max(moved, runtime_.parcels.moved_at(address));
+  });
+  const bool is_coming =
+      is_large ? now() < moved + kLeaseMax + carrying_time(copy.bytes) / 4 : !row.is_late;
+  if ((sending != 0 && is_coming) || !has_room_for(row, copy.bytes)) return;
+  const ReplicaSet sources = copy.sources & round.reachable();
+  if ((sources & ~fetch.asked) != 0) return fetch_from(row, round.best_of(sources & ~fetch.asked));
+  // All are sending it. To ask for more would make a slow link slower.
+  if (!is_large && sources != 0 && (sources & ~sending) == 0) {
+    // A slow link brings other answers meanwhile. If none comes, it has been lost.
+    Instant heard = fetch.since;
+    for_each_of(sources, [&](uint32_t one) { heard = std::max(heard, round.link(one).heard_at); });
+    if (now() - heard >= 8 * kResendAfter) fetch_from(row, round.best_of(sources));
+    return;
+  }
+  const Duration patience = is_large ? 4 * kLeaseMax : kResendAfter;
+  if ((sending & sources) != 0 &&
+      (now() - fetch.since < patience || (is_large && now() < extended_until_))) {
+    return;
+  }
+  // They hold another one by now. Under a lock it stands still.
+  terms.ballot == Terms::Ballot::kNone ? touch(row, News::kBusy) : retry(row);
+}
+
+void Rounds::fetch_from(Row& row, uint32_t owner) {
+  row.fetch.whole = row.fetch.asked |= 1u << owner;
+  row.fetch.awaited |= 1u << owner;
+  row.fetch.since = now();
+  row.is_late = false;
+  if (runtime_.is_large(row.room) && row.locked != 0) keep_locks();
+  send_ask(row, 1u << owner);
+  wake_after(row, patience_for(2 * row.round.link(owner).read_limit));
+}
+
+bool Rounds::has_room_for(Row& row, size_t bytes) {
+  if (bytes <= row.room) return true;
+  if (row.payer == Row::Payer::kClient || (row.payer == Row::Payer::kRow && terms.is_shared)) {
+    row.lacked_bytes = bytes;
+    touch(row, News::kLarge);
+    return false;
+  }
+  if (row.payer == Row::Payer::kRow && bytes > row.permit.bytes()) {
+    Semaphore& bytes_of_all =
+        terms.heal != nullptr ? runtime_.permits.repairs : runtime_.permits.records;
+    // Twice as much if it has grown, or a record that keeps growing would never fit.
+    const size_t wanted = std::max(bytes, std::min(2 * row.permit.bytes(), kRecordBytesMax));
+    const auto on_grant = [this, index = index_of(row)] {
+      if (rows[index].stage == Stage::kAsking) wake_after(rows[index], {});
+    };
+    if (row.permit.is_waiting() ||
+        !bytes_of_all.acquire(row.permit, wanted, terms.connection, on_grant)) {
+      return false;
+    }
+  }
+  row.room = std::max(bytes, row.permit.bytes());
+  row.fetch.asked &= row.fetch.awaited;  // the others may have sent the head for lack of room
+  return true;
+}
+
+}  // namespace torc::node

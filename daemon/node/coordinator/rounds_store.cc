@@ -1,0 +1,107 @@
+// The second round: the owners store a record, or check that a promise still stands.
+#include <algorithm>
+#include <cassert>
+#include <utility>
+
+#include "daemon/node/coordinator/rounds.h"
+
+namespace torc::node {
+
+void Rounds::store(Row& row, RequestHead head, std::string record, ReplicaSet holders) {
+  assert(head.verb >= Verb::kCheck && (head.verb == Verb::kCheck) == record.empty());
+  row.store = head;
+  row.record = std::move(record);
+  row.promised = row.round.answered;
+  row.holders = holders;
+  row.fetch.awaited = 0;
+  row.copies.clear();
+  open_bytes_ += row.record.size();
+  if (runtime_.is_large(row.record.size()) && row.locked != 0) keep_locks();
+  begin(row);
+}
+
+void Rounds::begin_storing(Row& row) {
+  Round& round = row.round;
+  row.stage = Stage::kStoring;
+  row.store.round = row.id;
+  if (row.store.verb == Verb::kIntend) {
+    // The others get the resolved record, and the intent only if one of these is late.
+    const ReplicaSet first = round.fastest(row.quorum);
+    send_store(row, first);
+    return wake_after(row, std::clamp(2 * round.usual(&Link::store_limit, first), kRetrySoon / 4,
+                                      kResendAfter) +
+                               carrying_time(row.record.size()));
+  }
+  round.asked = round.answered = row.holders;
+  send_store(row, round.unasked());
+  wake_after(row, kResendAfter);
+  if (!row.quorum.is_met_by(round.reachable())) touch(row);
+}
+
+void Rounds::send_store(Row& row, ReplicaSet owners) {
+  Round& round = row.round;
+  round.repeated |= owners & round.asked;
+  round.asked |= owners;
+  round.later &= ~owners;
+  if (row.store.verb == Verb::kIntend) row.locked |= owners;
+  if (terms.heal != nullptr) runtime_.metrics.healed_records += count_of(owners);
+  for_each_of(owners, [&](uint32_t owner) {
+    context_.links.send(round.link(owner), round.epoch(), row.store, row.key, row.record);
+  });
+}
+
+void Rounds::advance_storing(Row& row) {
+  const Round& round = row.round;
+  if (is_enough(row, round.answered)) return touch(row, News::kEnough);
+  // It may have been purged since it was read.
+  if (row.store.verb == Verb::kRepair && round.refused != 0) return touch(row, News::kRefused);
+  if (!row.quorum.is_met_by(round.answered | round.awaited())) send_store(row, round.unasked());
+  // What a stand-in keeps can come back after a deletion, so none is asked without need.
+  if (terms.level.kind == Level::kSloppy && terms.ballot == Terms::Ballot::kWeak &&
+      (round.awaited() == 0 || row.is_late) && round.refused == 0 &&
+      context_.stand_ins.for_partition(round.partition()).size() >=
+          row.quorum.lacks(round.answered)) {
+    return touch(row, News::kLacking);
+  }
+  if (row.quorum.is_met_by(round.possible())) return;
+  if (round.refused != 0 && row.quorum.is_met_by(round.reachable() & ~round.failed))
+    return touch(row, News::kRefused);
+  if (round.failed == 0 || round.awaited() != 0) return;
+  fail(row, round.full != 0
+                ? ErrorReply{ErrorReply::kDiskFull,
+                             "too few replicas have room on their disks: " + round.who_answered()}
+                : ErrorReply{ErrorReply::kTimeout,
+                             round.who_answered() + "; torc status tells if a store is damaged"});
+}
+
+// The store has ended the locks, so to wait for a slow sync holds up nobody.
+bool Rounds::is_store_hopeful(const Row& row) const {
+  const Round& round = row.round;
+  if (row.stage != Stage::kStoring) return false;
+  if (terms.is_ordered) return now() - began < 3 * kLeaseMax && row.quorum.is_met_by(round.possible());
+  if (now() - row.sent_at >= kResendAfter) return false;
+  ReplicaSet hopeful = round.answered;
+  for_each_of(round.awaited(), [&](uint32_t owner) {
+    if (now() - round.link(owner).heard_at < kRetrySoon) hopeful |= 1u << owner;
+  });
+  return row.quorum.is_met_by(hopeful);
+}
+
+// Tells repair/ who may lack a record that others have.
+void Rounds::note_missed(const Row& row) {
+  const Round& round = row.round;
+  const bool is_stored = row.quorum.is_met_by(round.answered);
+  const bool comes_again = !is_stored && (round.refused != 0 || is_outdated(row));
+  if (row.store.verb == Verb::kCheck || row.store.verb == Verb::kIntend || terms.heal != nullptr ||
+      comes_again || (round.answered == 0 && round.full != 0)) {
+    return;
+  }
+  // One that has promised a higher ballot gets that record.
+  const ReplicaSet open = round.all() & ~round.answered;
+  const ReplicaSet hopeful = is_stored ? round.awaited() | round.refused : 0;
+  if ((open & hopeful) != 0) context_.missed.unanswered(round.partition());
+  for_each_of(open & ~hopeful,
+              [&](uint32_t owner) { context_.missed.missed(round.link(owner).member, row.key); });
+}
+
+}  // namespace torc::node
