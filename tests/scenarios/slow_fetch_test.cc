@@ -22,6 +22,7 @@ struct FetchStory : Story {
     };
     while (is_owned()) key += "k";
     REQUIRE(set(1, key, std::string(kValueBytes, 'v')) == "OK");
+    run_for(seconds(1));  // all owners have it
     REQUIRE(read(0, key).size() == kValueBytes);
   }
 

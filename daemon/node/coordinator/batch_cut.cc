@@ -305,8 +305,9 @@ Instant Batch::deadline_of(const Command& command) const {
   return locks_keys() && stage_ < Stage::kDeciding ? deadline - kCommitTimeMin : deadline;
 }
 
-// Not its deadline: one that begins at the last moment ends with an unknown outcome.
+// Not its deadline: a write that begins at the last moment ends with an unknown outcome.
 Instant Batch::last_begin_of(const Command& command) const {
+  if (command.as<GetRequest>() != nullptr) return command.deadline;
   return command.deadline - request_timeout(*context_.cluster.view) / 5;
 }
 

@@ -79,6 +79,11 @@ bool Rounds::is_store_hopeful(const Row& row) const {
   const Round& round = row.round;
   if (row.stage != Stage::kStoring) return false;
   if (terms.is_ordered) return now() - began < 3 * kLeaseMax && row.quorum.is_met_by(round.possible());
+  // Else two rivals on slow disks would refuse each other's retries in turn.
+  if (terms.tries > 0 && now() - began < 3 * kLeaseMax &&
+      row.quorum.is_met_by(round.answered | (round.awaited() & row.promised))) {
+    return true;
+  }
   if (now() - row.sent_at >= kResendAfter) return false;
   ReplicaSet hopeful = round.answered;
   for_each_of(round.awaited(), [&](uint32_t owner) {
