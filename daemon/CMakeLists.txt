@@ -5,7 +5,8 @@ torc_protobuf(torc_node_proto PROTOS node/base/atomic.proto node/base/copies.pro
                LINK torc_membership_proto)
 # Its rooms are four units: the cluster, values, services, and the rest, which serves requests.
 set(node_libraries torc_input torc_membership torc_placement torc_storage torc_node_proto
-                   nlohmann_json::nlohmann_json OpenSSL::Crypto PkgConfig::LUA)
+                   nlohmann_json::nlohmann_json OpenSSL::Crypto PkgConfig::LUA absl::flat_hash_map
+                   absl::inlined_vector)
 file(GLOB_RECURSE request_sources CONFIGURE_DEPENDS node/*.cc)
 file(GLOB_RECURSE value_sources CONFIGURE_DEPENDS node/values/*.cc)
 file(GLOB cluster_sources CONFIGURE_DEPENDS node/epochs/*.cc node/health/*.cc node/identity/*.cc node/operators/*.cc)
@@ -13,7 +14,7 @@ file(GLOB service_sources CONFIGURE_DEPENDS node/blocking/*.cc node/moves/*.cc n
      node/scans/*.cc node/scripts/*.cc node/sentinel/*.cc)
 list(REMOVE_ITEM request_sources ${value_sources} ${cluster_sources} ${service_sources})
 torc_library(torc_node COLD SOURCES ${cluster_sources} LINK ${node_libraries})
-torc_part(torc_node requests SOURCES ${request_sources} LINK ${node_libraries})
+torc_part(torc_node requests HOT SOURCES ${request_sources} LINK ${node_libraries})
 torc_part(torc_node services SOURCES ${service_sources} LINK ${node_libraries})
 torc_part(torc_node values SOURCES ${value_sources} LINK ${node_libraries})
 
@@ -24,7 +25,7 @@ torc_library(torc_input SOURCES ${input_sources})
 
 # The Redis protocol: bytes to typed requests and back, also without I/O.
 file(GLOB_RECURSE resp_sources CONFIGURE_DEPENDS resp/*.cc)
-torc_library(torc_resp SOURCES ${resp_sources} LINK torc_input torc_node)
+torc_library(torc_resp HOT SOURCES ${resp_sources} LINK torc_input torc_node)
 
 # The version is a source of its own, so that a new commit recompiles nothing else.
 add_custom_target(torc_version_source

@@ -69,12 +69,14 @@ if(TORC_TSAN)
   add_link_options(-fsanitize=thread)
 endif()
 
-# torc_unit(TARGET [COLD]): gives it the project's flags. In a unity build its sources are one translation unit, since
+# torc_unit(TARGET [COLD|HOT]): gives it the project's flags. In a unity build its sources are one translation unit, since
 # each unit pays anew for headers and templates: about as much as for 2,000 lines of our own. So file-local names must
 # differ within a target. Each source still includes what it uses: the preset debug compiles them one by one.
 # COLD is for code that runs once for a start, a member or an operator's command, and not for each key.
+# HOT is for the path of each request. GCC stops inlining when a unit has grown by a share of its size, long before it
+# is through that path; and precompiled headers would bring their own limits along.
 function(torc_unit target)
-  cmake_parse_arguments(ARG COLD "" "" ${ARGN})
+  cmake_parse_arguments(ARG "COLD;HOT" "" "" ${ARGN})
   set_target_properties(${target} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
   target_link_libraries(${target} PRIVATE $<BUILD_INTERFACE:torc_flags>)
   set(headers torc_headers)
@@ -82,7 +84,10 @@ function(torc_unit target)
     target_compile_options(${target} PRIVATE ${cold_options})
     set(headers torc_cold_headers)
   endif()
-  if(TARGET ${headers} AND NOT target STREQUAL headers)
+  if(ARG_HOT AND CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_BUILD_TYPE MATCHES "^Rel" AND NOT TORC_ASAN AND NOT TORC_TSAN)
+    target_compile_options(${target} PRIVATE --param=inline-unit-growth=200 --param=max-inline-insns-auto=40
+                                             --param=max-inline-insns-single=200)
+  elseif(TARGET ${headers} AND NOT target STREQUAL headers)
     target_precompile_headers(${target} REUSE_FROM ${headers})
   endif()
 endfunction()

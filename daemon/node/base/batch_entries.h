@@ -2,8 +2,12 @@
 // each other about a key. Each is a fixed head and the bytes that it counts, read in place. Pure.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
+#include <string>
+#include <string_view>
 
 #include "daemon/node/base/request.h"
 #include "storage/placed_keys.h"
@@ -83,5 +87,18 @@ struct ReplyHead {
 };
 
 #pragma pack(pop)
+
+template <typename Head>
+void append_entry(std::string& entries, const Head& head, std::string_view first,
+                  std::string_view second = {}) {
+  const size_t size = entries.size();
+  entries.resize_and_overwrite(size + sizeof head + first.size() + second.size(),
+                               [&](char* bytes, size_t new_size) {
+                                 std::memcpy(bytes + size, &head, sizeof head);
+                                 char* const next = bytes + size + sizeof head;
+                                 std::ranges::copy(second, std::ranges::copy(first, next).out);
+                                 return new_size;
+                               });
+}
 
 }  // namespace torc::node

@@ -1,7 +1,7 @@
-// KeyLog: what a record tells of the writes that it descends from, so that an attempt which tries
+// KeyLog: what a record tells of the writes that it descends from, so that a batch which tries
 // again can tell whether it has happened. All times are HLCs of ballots. Pure.
 //
-// It lists the last write of each coordinator: that has one attempt on a key at a time. A blind
+// It lists the last write of each coordinator: that has one batch on a key at a time. A blind
 // write stores no log, and so hides all before it.
 #pragma once
 

@@ -68,7 +68,7 @@ bool Runtime::has_just_lost(NodeId member) const {
   return at != streams_lost_at.end() && now.at < at->second + std::chrono::seconds(1);
 }
 
-void Runtime::answer(RequestId id, Reply reply, Instant deadline, bool is_strict) {
+void Runtime::answer(RequestId id, Reply&& reply, Instant deadline, bool is_strict) {
   constexpr Duration kNear = std::chrono::seconds(2);
   auto* const error = std::get_if<ErrorReply>(&reply);
   if (error == nullptr) {

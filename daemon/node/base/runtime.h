@@ -115,7 +115,7 @@ class Runtime {
   // Answers a client's request for a key, and counts the outcome. An error counts in `outcomes`
   // only near the request's `deadline`: a race of clients can give one at once. `is_strict`: the
   // request needs more than a majority of the owners.
-  void answer(RequestId id, Reply reply, Instant deadline = kNever, bool is_strict = false);
+  void answer(RequestId id, Reply&& reply, Instant deadline = kNever, bool is_strict = false);
   // Logs a warning that any client can cause: one a second, so that other warnings keep their room.
   void warn_of_client(std::string_view text);
 

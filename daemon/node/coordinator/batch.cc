@@ -93,7 +93,7 @@ void Batch::set_terms() {
 
 void Batch::add_key(std::string_view name) {
   rows_.emplace_back(context_.links, name).wanted = Wanted::kIfTyped;
-  run_.keys.emplace_back().name = name;
+  run_.keys.emplace_back(std::string(name));
 }
 
 // Reads on several keys are to tell whether their values stood now.

@@ -33,7 +33,7 @@ bool runs_script(const Batch& batch) {
 // Transactions have lines of their own, and so do writes that wait for more than a majority: neither
 // is to hold up the others. Never 0.
 uint64_t line_of(std::string_view key, bool is_transaction, bool is_strict) {
-  return KeyHash()(key) << 2 | (is_transaction ? 1 : is_strict ? 2 : 3);
+  return KeyHash()(key) >> 2 | uint64_t{is_transaction ? 1u : is_strict ? 2u : 3u} << 62;
 }
 
 }  // namespace

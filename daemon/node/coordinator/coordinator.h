@@ -3,9 +3,11 @@
 // together. Driven by its Node, which sets the view before the first command and limits their number.
 #pragma once
 
+#include <absl/container/flat_hash_map.h>
+
 #include <cstdint>
+#include <functional>
 #include <list>
-#include <unordered_map>
 #include <vector>
 
 #include "daemon/node/base/topology_hooks.h"
@@ -89,7 +91,7 @@ class Coordinator final : public Part {
   TopologyHooks& hooks_;
   CoordinatorContext context_;
   std::list<Batch> batches_;
-  std::unordered_map<uint64_t, Line> lines_;  // by a hash of the key
+  absl::flat_hash_map<uint64_t, Line, std::identity> lines_;  // by a hash of the key
   std::vector<Batch*> ready_;                 // first in all their lines, and not begun
   std::vector<Batch*> held_back_;             // of these: too many keys are being read
   std::vector<Batch*> ended_;

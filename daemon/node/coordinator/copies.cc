@@ -10,16 +10,15 @@ namespace torc::node {
 bool Copies::add(uint32_t owner, std::string_view record, size_t bytes) {
   if (record.size() > bytes) return false;
   // A version has one value, so the heads tell.
-  auto same = std::ranges::find_if(copies_, [&](const Copy& copy) {
+  Copy* same = std::ranges::find_if(copies_, [&](const Copy& copy) {
     return copy.bytes == bytes &&
            (record.starts_with(copy.record) || copy.record.starts_with(record));
   });
   if (same == copies_.end()) {
     if (!storage::RecordView::parse(record)) return false;
-    same = copies_.insert(same, {.bytes = bytes});
-  }
-  if (record.size() > same->record.size()) {
-    if (!same->record.empty() && !storage::RecordView::parse(record)) return false;
+    same = &copies_.emplace_back(std::string(record), bytes);
+  } else if (record.size() > same->record.size()) {
+    if (!storage::RecordView::parse(record)) return false;
     same->record = record;
   }
   same->sources = same->holders |= 1u << owner;
@@ -57,7 +56,7 @@ Copy& Copies::newest(ReplicaSet owners, bool prefers_bytes) {
   for (Copy& copy : copies_) {
     if (copy.view() == joined) return copy;
   }
-  joined_ = {.record = storage::encode(joined), .sources = winner->holders};
+  joined_ = std::make_unique<Copy>(Copy{storage::encode(joined), 0, 0, winner->holders});
   joined_->bytes = joined_->record.size() + winner->bytes - winner->record.size();
   return *joined_;
 }

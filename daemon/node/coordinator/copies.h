@@ -2,12 +2,13 @@
 // which. An owner may have sent only the head of its record. Pure.
 #pragma once
 
+#include <absl/container/inlined_vector.h>
+
 #include <cstddef>
 #include <cstdint>
-#include <optional>
+#include <memory>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "daemon/node/owners/quorum.h"
 #include "storage/record.h"
@@ -43,8 +44,8 @@ class Copies {
   Copy& newest(ReplicaSet owners, bool prefers_bytes = true);
 
  private:
-  std::vector<Copy> copies_;
-  std::optional<Copy> joined_;  // of logs of updates or of an older format, which no owner may hold
+  absl::InlinedVector<Copy, 1> copies_;
+  std::unique_ptr<Copy> joined_;  // of logs of updates or of an older format, which no owner may hold
 };
 
 }  // namespace torc::node

@@ -5,8 +5,6 @@
 #include <chrono>
 #include <utility>
 
-#include "storage/fixed_bytes.h"
-
 namespace torc::node {
 namespace {
 
@@ -57,11 +55,9 @@ const std::shared_ptr<Owners>& Links::owners_of(uint32_t partition, bool is_join
   const std::span<const NodeId> from = view.owners(partition);
   const std::span<const NodeId> next =
       is_joint && !view.is_settled(partition) ? view.next_owners(partition) : from;
-  auto& known = owners_[from.data()];
-  for (const auto& [list, owners] : known) {
-    if (list == next.data()) return owners;
-  }
-  auto owners = std::make_shared<Owners>();
+  std::shared_ptr<Owners>& owners = owners_[{from.data(), next.data()}];
+  if (owners != nullptr) return owners;
+  owners = std::make_shared<Owners>();
   const auto add = [&](std::span<const NodeId> members) {
     Quorum::Group group{.needed = static_cast<uint32_t>(membership::majority_of(members.size()))};
     for (const NodeId member : members) {
@@ -76,7 +72,7 @@ const std::shared_ptr<Owners>& Links::owners_of(uint32_t partition, bool is_join
   owners->from = old_ones.members;
   owners->to = new_ones.members;
   owners->majority = {old_ones, new_ones};
-  return known.emplace_back(next.data(), std::move(owners)).second;
+  return owners;
 }
 
 void Links::judge_anew(Owners& owners) {
@@ -122,14 +118,12 @@ void Links::send(Link& link, uint64_t epoch, RequestHead head, std::string_view 
   head.key_bytes = static_cast<uint32_t>(key.size());
   if (carries_record(head.verb)) head.record_bytes = static_cast<uint32_t>(record.size());
   if (open.count++ == 0) {
-    constexpr size_t kUsualBytes = 1000;
-    open.entries.reserve(std::max(sizeof head + bytes, kUsualBytes));
+    open.entries.reserve(std::max(sizeof head + bytes, open.last_bytes));
     open.epoch = epoch;
     if (unsent_.empty()) runtime_.deadlines.set(runtime_.now.at, *this, 0);
     unsent_.emplace_back(&link, stream);
   }
-  storage::append_fixed(open.entries, head);
-  open.entries.append(key).append(record);
+  append_entry(open.entries, head, key, record);
   if (runtime_.is_large(bytes)) flush(link, stream, head.round);
 }
 
@@ -139,6 +133,7 @@ void Links::flush(Link& link, Channel stream, RoundId large_round) {
   pb::Envelope message;
   pb::Batch& batch = *message.mutable_batch();
   batch.set_epoch(open.epoch);
+  open.last_bytes = std::clamp(std::max(open.entries.size(), open.last_bytes / 2), size_t{1000}, kBatchBytesMax);
   batch.set_entries(std::exchange(open.entries, {}));
   batch.set_large_round(large_round);
   if (large_round == 0) batch.set_sent_us(runtime_.now.at.time_since_epoch() / microseconds(1));

@@ -2,6 +2,8 @@
 // one batch, and how quickly the owners answer. One for each Node.
 #pragma once
 
+#include <absl/container/flat_hash_map.h>
+
 #include <array>
 #include <cstdint>
 #include <memory>
@@ -37,6 +39,7 @@ struct Link {
     std::string entries{};
     size_t count = 0;
     uint64_t epoch = 0;
+    size_t last_bytes = 0;  // about so many will come
   };
   // So far, one for each stream: tiny entries must not wait for others on a slow link.
   std::array<Batch, kStreams> batches{};
@@ -100,8 +103,7 @@ class Links final : public Part {
   std::unordered_map<uint64_t, Link> links_;
   std::pair<const ClusterView*, uint64_t> view_{};  // with its epoch
   // Of that view, by where it keeps their lists.
-  std::unordered_map<const NodeId*, std::vector<std::pair<const NodeId*, std::shared_ptr<Owners>>>>
-      owners_;
+  absl::flat_hash_map<std::pair<const NodeId*, const NodeId*>, std::shared_ptr<Owners>> owners_;
   Instant judged_at_{};
   uint64_t judgments_ = 1;
   std::vector<std::pair<Link*, Channel>> unsent_;  // the timer is set while there are any

@@ -15,8 +15,8 @@ using ReplicaSet = uint32_t;
 // For sets this small, far quicker than the call that std::popcount is on baseline x86-64.
 constexpr uint32_t count_of(ReplicaSet set) {
   uint32_t count = 0;
-  for (; set != 0; set >>= 4)
-    count += static_cast<uint32_t>(0x4332'3221'3221'2110ULL >> (set & 15) * 4 & 15);
+  do count += static_cast<uint32_t>(0x4332'3221'3221'2110ULL >> (set & 15) * 4 & 15);
+  while ((set >>= 4) != 0);
   return count;
 }
 

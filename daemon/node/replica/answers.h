@@ -9,7 +9,6 @@
 #include "daemon/node/base/batch_entries.h"
 #include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/runtime.h"
-#include "storage/fixed_bytes.h"
 
 namespace torc::node {
 
@@ -26,9 +25,7 @@ class Answers {
   void reserve(size_t bytes) { tiny_.reserve(bytes); }
   void add(ReplyHead head, std::string_view record = {}) {
     head.kept_bytes = static_cast<uint32_t>(record.size());
-    std::string& entries = record.size() > kTinyBytesMax ? others_ : tiny_;
-    storage::append_fixed(entries, head);
-    entries.append(record);
+    append_entry(record.size() > kTinyBytesMax ? others_ : tiny_, head, record);
     largest_ = std::max(largest_, record.size());
     last_round_ = head.round;
   }

@@ -18,14 +18,13 @@ void Promises::count_all_as_written(uint64_t hlc) {
 
 Promises::Answer Promises::ask(KeyId key, const storage::Version& ballot, bool reads, Instant now,
                                Instant until, bool holds, bool gives_way) {
-  // As long as an attempt usually needs to try again.
+  // As long as a batch usually needs to try again.
   constexpr uint64_t kContendedFor = storage::Hlc::from_ms(2000);
-  const auto at = make_busy(key);
-  Busy& busy = at->second;
+  Busy& busy = make_busy(key);
   if (ballot == busy.promise) {
     if (busy.locked_until != Instant()) busy.locked_until = until;
   } else if (ballot.hlc <= std::max(busy.promise.hlc, floor_)) {
-    forget_if_idle(at);
+    forget_if_idle(busy);
     return {Answer::kRefused};
   } else if ((gives_way && busy.locked_until > now) ||
              (holds && (busy.locked_until > now || (busy.hold && busy.stores == 0)))) {
@@ -48,19 +47,18 @@ Promises::Answer Promises::ask(KeyId key, const storage::Version& ballot, bool r
 }
 
 Promises::Answer Promises::read(KeyId key, Instant now) const {
-  const auto at = busy_.find(key);
-  if (at == busy_.end() || !at->second.hold) return {Answer::kGranted};
-  const Busy& busy = at->second;
-  if (busy.stores > 0) return {Answer::kWaits};
-  if (busy.locked_until <= now) return {Answer::kHeld};
-  return {.verdict = Answer::kWaits, .until = busy.locked_until};
+  auto* const busy = find(key);
+  if (busy == nullptr || !busy->hold) return {Answer::kGranted};
+  if (busy->stores > 0) return {Answer::kWaits};
+  if (busy->locked_until <= now) return {Answer::kHeld};
+  return {.verdict = Answer::kWaits, .until = busy->locked_until};
 }
 
 void Promises::end_hold(KeyId key, const storage::Version& ballot) {
-  const auto at = busy_.find(key);
-  if (at == busy_.end() || at->second.hold != ballot) return;
-  drop_hold(at->second);
-  forget_if_idle(at);
+  auto* const busy = find(key);
+  if (busy == nullptr || busy->hold != ballot) return;
+  drop_hold(*busy);
+  forget_if_idle(*busy);
 }
 
 void Promises::drop_hold(Busy& busy) {
@@ -70,26 +68,26 @@ void Promises::drop_hold(Busy& busy) {
 
 bool Promises::is_steady(KeyId key, uint64_t count) const {
   if (count < steady_from_) return false;
-  if (const auto at = busy_.find(key);
-      at != busy_.end() && (at->second.stores > 0 || at->second.hold)) {
+  if (auto* const busy = find(key);
+      busy != nullptr && (busy->stores > 0 || busy->hold)) {
     return false;
   }
   return count >= writes_ || slots_[key % slot_count_].written <= count;
 }
 
 void Promises::lock_until(KeyId key, const storage::Version& ballot, Instant until) {
-  const auto at = busy_.find(key);
-  if (at == busy_.end() || at->second.promise != ballot || at->second.locked_until == Instant())
+  auto* const busy = find(key);
+  if (busy == nullptr || busy->promise != ballot || busy->locked_until == Instant())
     return;
-  at->second.locked_until = until;
-  forget_if_idle(at);
+  busy->locked_until = until;
+  forget_if_idle(*busy);
 }
 
 Promises::Passage Promises::judge_store(KeyId key, uint64_t version) const {
   uint64_t promise = 0;
   uint64_t floor = floor_;
-  if (const auto at = busy_.find(key); at != busy_.end()) {
-    promise = at->second.promise.hlc;
+  if (auto* const busy = find(key); busy != nullptr) {
+    promise = busy->promise.hlc;
   } else if (!slots_.empty()) {
     const Slot& slot = slots_[key % slot_count_];
     slot.key == key ? promise = slot.promise : floor = std::max(floor, slot.floor);
@@ -99,7 +97,7 @@ Promises::Passage Promises::judge_store(KeyId key, uint64_t version) const {
 }
 
 void Promises::begin_store(KeyId key, uint64_t version) {
-  Busy& busy = make_busy(key)->second;
+  Busy& busy = make_busy(key);
   ++busy.stores;
   if (version < busy.promise.hlc) return;
   busy.promise = {version, {}};
@@ -107,7 +105,7 @@ void Promises::begin_store(KeyId key, uint64_t version) {
 }
 
 void Promises::begin_intent(KeyId key, const storage::Version& ballot, Instant until) {
-  Busy& busy = make_busy(key)->second;
+  Busy& busy = make_busy(key);
   ++busy.stores;
   if (ballot != busy.promise && ballot.hlc <= busy.promise.hlc) return;
   busy.promise = ballot;
@@ -115,12 +113,12 @@ void Promises::begin_intent(KeyId key, const storage::Version& ballot, Instant u
 }
 
 void Promises::end_store(KeyId key, uint64_t stored) {
-  const auto at = busy_.find(key);
-  assert(at != busy_.end() && at->second.stores > 0);
-  --at->second.stores;
+  auto* const busy = find(key);
+  assert(busy != nullptr && busy->stores > 0);
+  --busy->stores;
   slots_[key % slot_count_].written = ++writes_;
-  if (stored >= at->second.hold.hlc) drop_hold(at->second);
-  forget_if_idle(at);
+  if (stored >= busy->hold.hlc) drop_hold(*busy);
+  forget_if_idle(*busy);
 }
 
 void Promises::sweep(Instant now) {
@@ -131,35 +129,51 @@ void Promises::sweep(Instant now) {
   };
   const auto is_old = [&](const Busy& busy) { return busy.hold && now - busy.held_at > kHoldMax; };
   std::vector<KeyId> due;
-  for (const auto& [key, busy] : busy_) {
-    if (is_lapsed(busy) || is_old(busy)) due.push_back(key);
+  for (const Busy& busy : busy_) {
+    if (is_lapsed(busy) || is_old(busy)) due.push_back(busy.key);
   }
-  std::ranges::sort(due);  // which of two keys a slot remembers must not depend on the table
+  std::ranges::sort(due);  // which of two keys a slot remembers must not depend on their places
   for (const KeyId key : due) {
-    const auto at = busy_.find(key);
-    if (is_lapsed(at->second)) at->second.locked_until = {};
-    if (is_old(at->second)) drop_hold(at->second);
-    forget_if_idle(at);
+    Busy& busy = *find(key);
+    if (is_lapsed(busy)) busy.locked_until = {};
+    if (is_old(busy)) drop_hold(busy);
+    forget_if_idle(busy);
   }
+  if (!is_idle()) return;
+  busy_ = std::vector<Busy>();
+  free_ = std::vector<uint32_t>();
 }
 
-Promises::BusyKeys::iterator Promises::make_busy(KeyId key) {
-  const auto [at, is_new] = busy_.try_emplace(key);
-  if (!is_new) return at;
+const Promises::Busy* Promises::find(KeyId key) const {
+  uint32_t at = slots_.empty() ? kNone : slots_[key % slot_count_].busy;
+  while (at != kNone && busy_[at].key != key) at = busy_[at].next;
+  return at != kNone ? &busy_[at] : nullptr;
+}
+
+Promises::Busy& Promises::make_busy(KeyId key) {
+  if (Busy* const busy = find(key)) return *busy;
   if (slots_.empty()) slots_.resize(slot_count_);
-  const Slot& slot = slots_[key % slot_count_];
-  at->second.promise.hlc = slot.key == key ? slot.promise : slot.floor;
-  at->second.read_at = slot.key == key ? slot.read_at : 0;
-  return at;
+  if (free_.empty()) {
+    free_.push_back(static_cast<uint32_t>(busy_.size()));
+    busy_.emplace_back();
+  }
+  Slot& slot = slots_[key % slot_count_];
+  const uint32_t at = free_.back();
+  free_.pop_back();
+  return busy_[at] = {.key = key,
+                      .next = std::exchange(slot.busy, at),
+                      .promise = {slot.key == key ? slot.promise : slot.floor, {}},
+                      .read_at = slot.key == key ? slot.read_at : 0};
 }
 
-void Promises::forget_if_idle(BusyKeys::iterator at) {
-  const auto& [key, busy] = *at;
+void Promises::forget_if_idle(Busy& busy) {
   if (busy.stores > 0 || busy.locked_until != Instant() || busy.hold) return;
-  Slot& slot = slots_[key % slot_count_];
-  const uint64_t floor = slot.key != key && keeps_floor_ ? slot.promise : 0;
-  slot = {key, busy.promise.hlc, busy.read_at, std::max(slot.floor, floor), slot.written};
-  busy_.erase(at);
+  Slot& slot = slots_[busy.key % slot_count_];
+  const uint64_t floor = slot.key != busy.key && keeps_floor_ ? slot.promise : 0;
+  slot = {busy.key, busy.promise.hlc, busy.read_at, std::max(slot.floor, floor), slot.written, slot.busy};
+  uint32_t* link = &slot.busy;
+  while (&busy_[*link] != &busy) link = &busy_[*link].next;
+  free_.push_back(std::exchange(*link, busy.next));
 }
 
 }  // namespace torc::node

@@ -11,7 +11,7 @@
 #pragma once
 
 #include <cstdint>
-#include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "membership/instant.h"
@@ -75,11 +75,15 @@ class Promises {
 
   // Forgets the locks that have lapsed.
   void sweep(Instant now);
-  bool is_idle() const { return busy_.empty(); }
+  bool is_idle() const { return busy_.size() == free_.size(); }
 
  private:
+  static constexpr uint32_t kNone = UINT32_MAX;
+
   // Of a key that is locked, or being written.
   struct Busy {
+    KeyId key = 0;
+    uint32_t next = kNone;  // of the same slot
     storage::Version promise{};
     uint64_t read_at = 0;  // the last ballot that has read it
     Instant locked_until{};
@@ -94,16 +98,19 @@ class Promises {
     uint64_t read_at = 0;
     uint64_t floor = 0;
     uint64_t written = 0;  // writes_ at the last store of any of them
+    uint32_t busy = kNone;  // the first; so a key costs one miss of the processor's cache
   };
-  using BusyKeys = std::unordered_map<KeyId, Busy>;
 
-  BusyKeys::iterator make_busy(KeyId key);
+  const Busy* find(KeyId key) const;
+  Busy* find(KeyId key) { return const_cast<Busy*>(std::as_const(*this).find(key)); }
+  Busy& make_busy(KeyId key);
   void drop_hold(Busy& busy);
-  void forget_if_idle(BusyKeys::iterator at);
+  void forget_if_idle(Busy& busy);
 
   const size_t slot_count_;
   const bool keeps_floor_;
-  BusyKeys busy_;
+  std::vector<Busy> busy_;
+  std::vector<uint32_t> free_;  // of these
   std::vector<Slot> slots_;  // none until the first key
   uint64_t floor_ = 0;
   size_t holds_ = 0;

@@ -12,14 +12,13 @@ using storage::Wanted;
 
 void Reader::add(const Asker& asker, const Question& head, uint32_t partition,
                  std::string_view key) {
-  constexpr size_t kUsualKeys = 16;
   ++runtime_.metrics.replica_reads;
   if (runtime_.is_large(head.record_bytes))
     return read_alone(asker, head, partition, std::string(key));
   if (added_heads_.empty()) {
-    added_heads_.reserve(kUsualKeys);
-    added_.items.reserve(kUsualKeys);
-    added_.keys.reserve(kUsualKeys * sizeof(RequestHead));
+    added_heads_.reserve(expected_);
+    added_.items.reserve(expected_);
+    added_.keys.reserve(expected_ * sizeof(RequestHead));
   }
   added_heads_.push_back(head);
   storage::append_data_key(added_.keys, partition, key);
@@ -27,6 +26,7 @@ void Reader::add(const Asker& asker, const Question& head, uint32_t partition,
 }
 
 void Reader::submit(const Asker& asker) {
+  expected_ = 0;
   if (added_heads_.empty()) return;
   Pending pending = begin(asker);
   pending.heads = std::exchange(added_heads_, {});

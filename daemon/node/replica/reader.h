@@ -43,6 +43,8 @@ class Reader final : public Part {
   void on_restart() { restarted_at_ = runtime_.now.at; }
 
   bool has_room() const { return keys_ < runtime_.config.replica_requests_max; }
+  // So many keys may be added.
+  void expect(size_t keys) { expected_ = keys; }
   // REQUIRES: submit() follows before the input ends, and before a key of another asker.
   void add(const Asker& asker, const Question& head, uint32_t partition, std::string_view key);
   void submit(const Asker& asker);
@@ -81,6 +83,7 @@ class Reader final : public Part {
   std::optional<Instant> restarted_at_;
   storage::ReadRecords added_;
   std::vector<Question> added_heads_;
+  size_t expected_ = 0;
   SlotTable<Pending, 32, Runtime::kCookieBits> pending_;
   std::set<RoundId> large_;  // among them: an ask that is repeated meanwhile is not read again
   size_t keys_ = 0;          // of them

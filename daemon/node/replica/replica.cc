@@ -6,6 +6,7 @@
 
 #include "daemon/node/base/key_hash.h"
 #include "daemon/node/base/key_log.h"
+#include "storage/fixed_bytes.h"
 #include "storage/placed_keys.h"
 #include "storage/reconcile.h"
 
@@ -69,6 +70,7 @@ void Replica::serve(const Asker& asker, std::string_view entries, uint64_t cooki
   storage::MergeRecords merges;
   Answers answers;
   parse(entries);
+  reader_.expect(entries_.size());
   for (const Entry& entry : entries_) {
     const RequestHead& head = entry.head;
     const storage::Version ballot{head.time, asker.id};
@@ -264,9 +266,8 @@ void Replica::store(const Entry& entry, Stores& stores, storage::MergeRecords& m
     on_page(entry.key, record->value);
   guard_.take_room(entry.record.size());
   if (merges.merges.empty()) {
-    constexpr size_t kUsualKeys = 16;
-    merges.merges.reserve(kUsualKeys);
-    stores.stores.reserve(kUsualKeys);
+    merges.merges.reserve(entries_.size());
+    stores.stores.reserve(entries_.size());
   }
   stores.stores.push_back(store);
   stores.bytes += entry.key.size() + entry.record.size();
