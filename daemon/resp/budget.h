@@ -17,7 +17,11 @@ struct BudgetLimits {
   size_t report_bytes = 8 << 20;     // answers about the cluster, likewise
   size_t scan_bytes = 8 << 20;       // of SCAN and KEYS, likewise
   size_t running_max = 8192;         // requests, each of which may bring a small answer
-  size_t buffer_bytes = 512 << 20;   // all that has no permit
+  size_t buffer_bytes = 512 << 20;   // all that has no permit, but for backlogs
+  // The backlogs of all sessions have what the buffers leave of this. They do not make memory
+  // tight, so that one long pipeline slows no other client.
+  size_t input_bytes = 512 << 20;
+  size_t backlog_bytes = 256 << 20;  // of one session
 };
 
 class Budget {
@@ -39,7 +43,9 @@ class Budget {
         medium_commands(kMediumLimit / shares),
         medium_answers(kMediumLimit / shares),
         running_max_(limits.running_max / shares),
-        buffer_bytes_max_(limits.buffer_bytes) {}
+        buffer_bytes_max_(limits.buffer_bytes),
+        input_bytes_max_(limits.input_bytes),
+        backlog_bytes_max_(limits.backlog_bytes) {}
 
   // A session takes the first for a command, and the others in the order of its replies.
   node::Semaphore commands;
@@ -58,12 +64,15 @@ class Budget {
     return bytes <= kMediumBytesMax ? medium_answers : answers;
   }
 
-  size_t running = 0;       // kept by the sessions
-  size_t buffer_bytes = 0;  // of all threads: Session::held_bytes() without permits
+  size_t running = 0;        // kept by the sessions
+  size_t buffer_bytes = 0;   // of all threads: Session::held_bytes() without permits and backlogs
+  size_t backlog_bytes = 0;  // of all threads
 
   bool is_tight() const { return buffer_bytes > buffer_bytes_max_; }
   bool is_exhausted() const { return buffer_bytes / 2 > buffer_bytes_max_; }
   bool is_crowded() const { return running >= running_max_ || is_tight(); }
+  bool has_room_for_backlogs() const { return buffer_bytes + backlog_bytes < input_bytes_max_; }
+  size_t backlog_bytes_max() const { return backlog_bytes_max_; }  // of one session
 
   // As node::Semaphore::grant().
   void grant() {
@@ -75,6 +84,8 @@ class Budget {
  private:
   const size_t running_max_;
   const size_t buffer_bytes_max_;
+  const size_t input_bytes_max_;
+  const size_t backlog_bytes_max_;
 };
 
 }  // namespace torc::resp

@@ -7,6 +7,7 @@
 #include "daemon/node/base/node_config.h"
 #include "daemon/resp/action.h"
 #include "daemon/resp/audit.h"
+#include "daemon/resp/backlog.h"
 #include "daemon/resp/command_timer.h"
 #include "daemon/resp/commands.h"
 #include "daemon/resp/connection.h"
@@ -18,8 +19,8 @@ namespace {
 
 // Empty buffers larger than this are released.
 constexpr size_t kBufferBytesKept = 256 * 1024;
-// Beyond this the input grows by a quarter: twice the most that a client may send ahead can be all
-// the memory that clients have.
+// Beyond this the input grows by a quarter: twice the largest command can be all the memory that
+// clients have.
 constexpr size_t kDoublingBytesMax = 16 << 20;
 // After so many bytes of commands and their answers other clients have their turn.
 constexpr size_t kTurnBytes = 64 * 1024;
@@ -80,7 +81,7 @@ class Session::Impl {
 
   void on_bytes(std::string_view bytes) {
     if (stopped()) return;
-    if (input_.empty()) {
+    if (input_.empty() && backlog_.empty()) {
       note_arrival();
       // The usual case: whole commands, parsed where the socket put them.
       const size_t used = consume(bytes, kAllCommands);
@@ -94,6 +95,11 @@ class Session::Impl {
   void keep(std::string_view bytes) {
     if (stopped()) return;
     if (input_bytes() == 0) note_arrival();
+    const bool has_enough = buffered_bytes() >= kTurnBytes && (is_behind_ || !wants_bytes());
+    has_enough || !backlog_.empty() ? backlog_.append(bytes) : buffer(bytes);
+  }
+
+  void buffer(std::string_view bytes) {
     // What was consumed is at least as much as is moved, so all moves together stay linear.
     if (consumed_ > input_.size() - consumed_) {
       input_.erase(0, consumed_);
@@ -103,7 +109,7 @@ class Session::Impl {
       input_.reserve(consumed_ + parser_.declared_end() + kTurnBytes);  // a large value, in one go
     } else if (input_.size() + bytes.size() > std::max(input_.capacity(), kDoublingBytesMax)) {
       std::string larger;
-      larger.reserve((input_bytes() + bytes.size()) / 4 * 5);
+      larger.reserve((buffered_bytes() + bytes.size()) / 4 * 5);
       input_.swap(larger.append(input_, std::exchange(consumed_, 0)));
     }
     input_.append(bytes);
@@ -111,6 +117,11 @@ class Session::Impl {
 
   void resume(size_t commands_max) {
     consumed_ += consume(std::string_view(input_).substr(consumed_), commands_max);
+    const bool needs_more = !is_behind_ || buffered_bytes() < kTurnBytes;
+    if (!backlog_.empty() && needs_more && wants_bytes()) {
+      buffer(backlog_.take_chunk());
+      is_behind_ = true;
+    }
     if (consumed_ < input_.size()) return;
     input_.clear();
     consumed_ = 0;
@@ -165,10 +176,16 @@ class Session::Impl {
     }
     release(action_.login);
     pipeline_.add_text(text);
-    stopping_ |= is_last_command_;
+    stop_if_last();
   }
 
-  void stop() { (in_parts_ || logging_in_ ? is_last_command_ : stopping_) = true; }
+  void stop(std::string_view error) {
+    backlog_ = {};
+    if (stopped()) return;
+    is_last_command_ = true;
+    if (!error.empty()) last_error_ = error;
+    if (!in_parts_ && !logging_in_) stop_if_last();
+  }
 
   void give_up() {
     if (std::exchange(has_given_up_, true) || pipeline_.overflowed()) return;
@@ -210,7 +227,7 @@ class Session::Impl {
   bool has_one_command() {
     // The parser skips over a value, however large it is.
     const size_t skipped = parser_.declared_count() <= kFewArguments ? parser_.declared_end() : 0;
-    if (in_parts_ || input_bytes() > skipped + kTurnBytes) return false;
+    if (in_parts_ || !backlog_.empty() || input_bytes() > skipped + kTurnBytes) return false;
     if (parser_.parse(std::string_view(input_).substr(consumed_)) == Parser::Outcome::kMore)
       return true;
     const bool is_all = parser_.consumed() == input_bytes();
@@ -220,24 +237,29 @@ class Session::Impl {
 
   bool is_behind() const { return is_behind_; }
   bool is_busy() const { return logging_in_ || !pipeline_.empty(); }
+  bool has_stopped() const { return stopped() || is_last_command_; }
   bool closing() const { return (stopping_ || pipeline_.is_broken()) && pipeline_.empty(); }
   bool overflowed() const { return pipeline_.overflowed(); }
   void trim() {
     pipeline_.trim();
     timer_.trim();
+    if (stopped()) backlog_ = {};
     // A buffer that grows is at least half full.
-    if (input_bytes() < input_.capacity() / 4) {
+    if (buffered_bytes() < input_.capacity() / 4) {
       input_.erase(0, std::exchange(consumed_, 0));
       input_.shrink_to_fit();
     }
     action_.answer.shrink_to_fit();
     if (output().empty()) output().shrink_to_fit();
   }
-  size_t input_bytes() const { return input_.size() - consumed_; }
+  size_t input_bytes() const { return buffered_bytes() + backlog_.bytes(); }
+  size_t backlog_bytes() const { return backlog_.held_bytes(); }
   size_t missing_bytes() const {
-    return parser_.declared_end() - std::min(parser_.declared_end(), input_bytes());
+    return parser_.declared_end() - std::min(parser_.declared_end(), buffered_bytes());
   }
-  size_t input_capacity() const { return input_.capacity() + parser_.held_bytes(); }
+  size_t input_capacity() const {
+    return input_.capacity() + backlog_bytes() + parser_.held_bytes();
+  }
   size_t held_bytes() {
     return input_capacity() + waiting_bytes() + pipeline_.entry_bytes() + output().capacity() +
            messages().own_bytes() + timer_.held_bytes();
@@ -258,6 +280,7 @@ class Session::Impl {
 
  private:
   bool stopped() const { return stopping_ || pipeline_.overflowed() || pipeline_.is_broken(); }
+  size_t buffered_bytes() const { return input_.size() - consumed_; }
   // Bytes have come, and all before them have become commands.
   void note_arrival() {
     const bool was_answered = !is_busy() && output().empty() && !connection_.transaction.is_open;
@@ -266,7 +289,7 @@ class Session::Impl {
   Usage usage() {
     return {.socket = env_.socket_facts(),
             .input_bytes = input_bytes(),
-            .input_capacity = input_.capacity(),
+            .input_capacity = input_.capacity() + backlog_bytes(),
             .output_bytes = output().size(),
             .output_capacity = output().capacity(),
             .waiting_answer_bytes = pipeline_.answer_bytes() - output().size() + messages().bytes(),
@@ -317,7 +340,8 @@ class Session::Impl {
           return used;
         }
         if (outcome == Parser::Outcome::kError) {
-          stop_with_error();
+          stop("ERR Protocol error: " +
+               std::string(connection_.is_stranger() ? "before AUTH: " : "") + parser_.error());
           break;
         }
         waits_for_earlier_ =
@@ -331,7 +355,7 @@ class Session::Impl {
       }
       if (in_parts_ && !add_parts(parser_.arguments(rest))) return used;
       pass_permit_on();
-      stopping_ |= is_last_command_;
+      stop_if_last();
       used += parser_.consumed();
       parser_.reset();
       const bool is_over = --commands_max == 0 || used + pipeline_.answer_bytes() >= turn_end;
@@ -404,13 +428,13 @@ class Session::Impl {
     return true;
   }
 
-  void stop_with_error() {
-    std::string text;
-    ReplyWriter(text, connection_.protocol)
-        .error("ERR Protocol error: " +
-               std::string(connection_.is_stranger() ? "before AUTH: " : "") + parser_.error());
-    pipeline_.add_text(text);
+  void stop_if_last() {
+    if (!is_last_command_ || stopped()) return;
     stopping_ = true;
+    if (last_error_.empty()) return;
+    std::string text;
+    ReplyWriter(text, connection_.protocol).error(last_error_);
+    pipeline_.add_text(text);
   }
 
   SessionEnv& env_;
@@ -433,11 +457,13 @@ class Session::Impl {
   bool is_behind_ = false;          // commands are left for the next turn
 
   bool is_last_command_ = false;  // action_ is; stopping_ follows when it needs no more input
+  std::string last_error_;        // follows its answer
   bool has_given_up_ = false;
   bool is_followed_ = false;  // the next bytes were sent before the last answer
 
   std::string input_;    // an incomplete command; empty while commands arrive whole
   size_t consumed_ = 0;  // of input_
+  Backlog backlog_;      // behind input_
 };
 
 Session::Session(SessionInfo info, SessionLimits limits, SessionEnv& env, Budget& budget,
@@ -462,8 +488,8 @@ void Session::on_login(LoginResult result) {
   impl_->on_login(std::move(result));
 }
 
-void Session::stop() {
-  impl_->stop();
+void Session::stop(std::string_view error) {
+  impl_->stop(error);
 }
 
 void Session::give_up() {
@@ -526,6 +552,10 @@ bool Session::is_busy() const {
   return impl_->is_busy();
 }
 
+bool Session::has_stopped() const {
+  return impl_->has_stopped();
+}
+
 bool Session::closing() const {
   return impl_->closing();
 }
@@ -548,6 +578,10 @@ size_t Session::missing_bytes() const {
 
 size_t Session::input_capacity() const {
   return impl_->input_capacity();
+}
+
+size_t Session::backlog_bytes() const {
+  return impl_->backlog_bytes();
 }
 
 size_t Session::held_bytes() const {

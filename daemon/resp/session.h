@@ -106,9 +106,10 @@ class Session {
   void on_reply(node::RequestId id, node::Reply&& reply);
   void on_login(LoginResult result);
 
-  // The daemon stops: no further command begins, whatever was received. Those that have begun go
-  // on, and then the session is closing(). An open transaction is dropped.
-  void stop();
+  // No further command begins, whatever was received. Those that have begun go
+  // on, and then the session is closing(). An open transaction is dropped. An `error`, which begins
+  // with its code, is the answer to the first command that does not begin.
+  void stop(std::string_view error = {});
   // The same, and what has begun is answered now, with an error if need be. Later replies are
   // ignored.
   void give_up();
@@ -146,6 +147,8 @@ class Session {
   bool has_one_command();
   // Some command has no answer yet.
   bool is_busy() const;
+  // It ignores all bytes from now on.
+  bool has_stopped() const;
   // The connection is to be closed once output() has been sent (QUIT, a protocol error, ...).
   bool closing() const;
   // The connection is to be closed at once: its output is over the limit.
@@ -155,6 +158,8 @@ class Session {
   // Received bytes that have not become commands yet, and the memory held for them.
   size_t input_bytes() const;
   size_t input_capacity() const;
+  // Of that memory, what holds the bytes that came while it wanted none (backlog.h).
+  size_t backlog_bytes() const;
   // Of an argument that has begun to arrive. To take them costs no more than a copy.
   size_t missing_bytes() const;
   // Bytes of running requests, of queued commands, and of answers that wait for earlier ones.

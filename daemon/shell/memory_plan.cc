@@ -10,8 +10,9 @@ namespace {
 
 constexpr size_t kMib = 1 << 20;
 constexpr size_t kTableBytes = kMib * 4 / 3;  // assumed for the filter and index of an open table
-// What one client may send before it reads, with room for the others.
 constexpr size_t kBufferBytes = 128 * kMib;
+// What the buffers may hold beside the longest backlog.
+constexpr size_t kSpareBytes = 16 * kMib;
 constexpr size_t kThreadBytes = 384 * kMib;
 constexpr size_t kFrameBytes = 48 * kMib;
 
@@ -31,6 +32,8 @@ size_t plan_memory(size_t bytes, EventLoopConfig& loop, storage::StoreMemory& st
       std::min(loop.clients.threads, static_cast<unsigned>(bytes / kThreadBytes));
   resp::BudgetLimits& clients = loop.clients.budget;
   clients.buffer_bytes = std::max(share(8), kBufferBytes);
+  // Unread messages may take twice the buffers. In a small plan, backlogs use that same room.
+  clients.input_bytes = std::max(clients.buffer_bytes, clients.backlog_bytes + kSpareBytes);
   clients.running_max = std::min(clients.running_max, share(4) / node::kSmallBytesMax);
   // More of these would only make each large value slower.
   clients.command_bytes = std::min(clients.command_bytes, share(3));

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cassert>
+#include <format>
 #include <memory>
 #include <string_view>
 #include <utility>
@@ -22,16 +23,16 @@ constexpr size_t kReadBytesMax = 64 * 1024;
 constexpr size_t kLateReadBytesMax = 4 * 1024;
 // To send more to a client that has asked for still more takes as long as many commands.
 constexpr size_t kQuickAnswerBytesMax = 16 * 1024;
-// The most bytes kept from a client that does not read its answers yet, or whose command blocks.
-constexpr size_t kInputBytesMax = 64 * 1024 * 1024;
-// Until it has been so for this long, it may be reading, or its command be served: then only so
-// many.
+// Bytes are kept from a client that does not read its answers yet, or whose command blocks. Until
+// it has been so for this long, it may be reading, or its command be served: then only so many.
 constexpr uint64_t kUnreadMs = 200;
 constexpr size_t kInputBytesFirst = 2 * 1024 * 1024;
 // With more unread, the socket may have no room for the end of the connection to arrive.
 constexpr size_t kUnreadBytesMax = 16 * 1024;
-// The most bytes accepted from a client after its connection was closed for writing.
-constexpr size_t kThrownAwayBytesMax = 16 * 1024 * 1024;
+// The most bytes accepted from a client after its last command, so that it gets to read why that
+// was the last.
+constexpr size_t kThrownAwayBytesMax = 1024 * 1024 * 1024;
+constexpr size_t kStrangerThrownAwayBytesMax = 16 * 1024 * 1024;
 // A client that has sent nothing for so long is not in the middle of a pipeline.
 constexpr uint64_t kQuietMs = 200;
 // An unfinished command or transaction of this size can stall.
@@ -136,6 +137,29 @@ void ClientConnection::cancel_blocked() {
                            node::UnblockRequest{node::UnblockRequest::Verb::kClose, id_});
 }
 
+uint64_t ClientConnection::backlog_stuck_since_ms() const {
+  if (backlog_bytes() == 0) return 0;
+  return is_blocked_ ? blocked_since_ms_ : writer_.behind_since_ms();
+}
+
+bool ClientConnection::is_backlog_full() const {
+  return backlog_bytes() >= budget_.backlog_bytes_max() || !budget_.has_room_for_backlogs();
+}
+
+void ClientConnection::refuse_backlog() {
+  const bool is_own_limit = backlog_bytes() >= budget_.backlog_bytes_max();
+  const std::string why =
+      std::format("{} MiB of commands wait behind {}, and {}", session_.input_bytes() >> 20,
+                  is_blocked_ ? "one that blocks" : "replies that the client does not read",
+                  is_own_limit ? "that is the limit" : "the memory for all clients is used up");
+  owner_.on_client_refused(remote(), why);
+  has_refused_backlog_ = true;
+  session_.stop("TOOBIG " + why +
+                ": this command and those behind it have not run. Send shorter pipelines");
+  cancel_blocked();
+  mark_dirty();
+}
+
 bool ClientConnection::has_unread_bytes() {
   return !reading_ && unread_bytes(socket_.get()) > 0;
 }
@@ -212,9 +236,14 @@ void ClientConnection::on_read(ssize_t bytes, const char* data) {
   }
   last_read_ms_ = uv_now(socket_->loop);
   if (stop_ != ClientStop::kNone) return;
-  if (state_ == State::kDraining) {
+  if (writer_.busy()) {
+    const uint64_t made_up_ms = static_cast<size_t>(bytes) / SocketWriter::kBytesPerMsMin;
+    made_up_until_ms_ = std::min(stalled_since_ms() + made_up_ms, last_read_ms_);
+  }
+  if (state_ == State::kDraining || session_.has_stopped()) {
     thrown_away_ += static_cast<size_t>(bytes);
-    if (thrown_away_ > kThrownAwayBytesMax) state_ = State::kBroken;
+    if (thrown_away_ > (is_stranger() ? kStrangerThrownAwayBytesMax : kThrownAwayBytesMax))
+      state_ = State::kBroken;
     return;
   }
   // It cannot finish the handshake any more, whose first step takes milliseconds.
@@ -241,8 +270,10 @@ void ClientConnection::on_read(ssize_t bytes, const char* data) {
 
 bool ClientConnection::may_read_ahead(uint64_t since_ms) const {
   const bool is_long = uv_now(socket_->loop) - since_ms >= kUnreadMs;
-  return !is_stranger() && !session_.closing() && !tls_failed_ && !budget_.is_tight() &&
-         session_.input_bytes() < (is_long ? kInputBytesMax : kInputBytesFirst);
+  if (is_stranger() || tls_failed_) return false;
+  if (session_.has_stopped()) return is_long;  // nothing is kept
+  return !budget_.is_tight() && !is_backlog_full() &&
+         (is_long || session_.input_bytes() < kInputBytesFirst);
 }
 
 bool ClientConnection::reads_while_paused() const {
@@ -257,7 +288,7 @@ bool ClientConnection::may_hide_hang_up() {
 }
 
 uint64_t ClientConnection::stalled_since_ms() const {
-  if (writer_.busy()) return writer_.behind_since_ms();
+  if (writer_.busy()) return std::max(writer_.behind_since_ms(), made_up_until_ms_);
   if (is_blocked_ && session_.input_bytes() > kReadBytesMax) return blocked_since_ms_;
   return paused_ ? 0 : unfinished_since_ms_;
 }
@@ -270,11 +301,10 @@ bool ClientConnection::on_time() {
     break_off(error);
     return false;
   }
+  // It is not the client that has stopped sending.
+  if (backlog_bytes() > 0 && is_backlog_full()) made_up_until_ms_ = uv_now(socket_->loop);
   if (is_blocked_ && has_hung_up()) cancel_blocked();
-  if (is_blocked_ && may_hide_hang_up()) {
-    owner_.on_client_refused(remote(), "it has sent too much behind a command that blocks");
-    cancel_blocked();
-  }
+  if (is_blocked_ && may_hide_hang_up()) refuse_backlog();
   if (unanswered_since_ms_ == 0 && session_.is_busy() && has_hung_up())  // it may not be read
     unanswered_since_ms_ = uv_now(socket_->loop);
   // The clients may have more memory by now.
@@ -419,7 +449,8 @@ bool ClientConnection::may_close() const {
 bool ClientConnection::is_drained(uint64_t wait_ms) const {
   if (state_ != State::kDraining) return false;
   if (stop_ != ClientStop::kNone) return may_close();
-  return uv_now(socket_->loop) - draining_since_ms_ > wait_ms;
+  const uint64_t since_ms = std::max(draining_since_ms_, has_refused_backlog_ ? last_read_ms_ : 0);
+  return uv_now(socket_->loop) - since_ms > wait_ms;
 }
 
 // If the socket were closed while the client is still sending, the kernel would discard the last

@@ -89,6 +89,7 @@ class ClientConnection : private resp::SessionEnv {
   // As in resp::Session.
   bool overflowed() const { return session_.overflowed(); }
   size_t message_bytes() const { return session_.message_bytes(); }
+  size_t backlog_bytes() const { return session_.backlog_bytes(); }
   size_t permitted_bytes() const { return session_.permitted_bytes(); }
   size_t contended_bytes() const { return session_.contended_bytes(); }
   resp::Leftovers take_leftovers() { return session_.take_leftovers(); }
@@ -97,8 +98,16 @@ class ClientConnection : private resp::SessionEnv {
   bool has_subscribed() const { return has_subscribed_; }  // at any time
   // The Node is told that nobody waits for the command that blocks, if there is one.
   void cancel_blocked();
-  // As its owner last counted them: all that it holds, and what no permit covers.
+  // Since when it has a backlog behind unread answers, or a command that blocks; 0: it has not.
+  uint64_t backlog_stuck_since_ms() const;
+  // Its own limit, or that of all clients, lets its backlog grow no more.
+  bool is_backlog_full() const;
+  // Drops the backlog. The client may send the rest of its pipeline, and then reads the answers of
+  // the commands that have begun, and an error.
+  void refuse_backlog();
+  // As its owner last counted them: all that it holds, its backlog, and the rest without a permit.
   size_t counted_bytes = 0;
+  size_t counted_backlog_bytes = 0;
   size_t counted_buffer_bytes = 0;
 
   // It must log in, or begin TLS, before anything else.
@@ -110,8 +119,8 @@ class ClientConnection : private resp::SessionEnv {
   std::string remote() const { return remote_.to_string(); }
 
   // Since when memory is held because the client does not go on: it takes output, or sends the
-  // rest of a command or transaction, at less than 1 MB/s; or it has sent much behind a command
-  // that blocks. 0: it is not.
+  // rest of a pipeline, command or transaction, at less than 1 MB/s; or it has sent much behind a
+  // command that blocks. 0: it is not.
   uint64_t stalled_since_ms() const;
 
   // It has closed its side, and still has commands or answers here. It may wait for these, or be
@@ -181,14 +190,16 @@ class ClientConnection : private resp::SessionEnv {
   bool has_subscribed_ = false;
   bool is_blocked_ = false;  // the request that runs is a BlockingRequest
   uint32_t running_ = 0;
-  size_t thrown_away_ = 0;  // bytes, while draining
+  bool has_refused_backlog_ = false;
+  size_t thrown_away_ = 0;  // bytes, since the session has stopped
   uint64_t accepted_ms_ = 0;
   uint64_t last_read_ms_ = 0;
   uint64_t blocked_since_ms_ = 0;
   uint64_t draining_since_ms_ = 0;
   uint64_t unfinished_since_ms_ = 0;
   uint64_t unanswered_since_ms_ = 0;
-  size_t received_ = 0;  // bytes, since the last flush()
+  uint64_t made_up_until_ms_ = 0;  // by sending, for the time in which it has not read
+  size_t received_ = 0;            // bytes, since the last flush()
   bool tls_begun_ = false;
   bool tls_failed_ = false;
   std::unique_ptr<TlsChannel> tls_;

@@ -200,7 +200,10 @@ void ClientServer::stop(ClientStop step) {
 
 void ClientServer::count_held(ClientConnection& connection, bool is_open) {
   const size_t bytes = is_open ? connection.held_bytes() : 0;
-  const size_t buffer_bytes = bytes - std::min(bytes, connection.permitted_bytes());
+  const size_t backlog_bytes = is_open ? connection.backlog_bytes() : 0;
+  const size_t buffer_bytes = bytes - std::min(bytes, connection.permitted_bytes() + backlog_bytes);
+  budget_.backlog_bytes = totals_.backlog_bytes +=
+      backlog_bytes - std::exchange(connection.counted_backlog_bytes, backlog_bytes);
   totals_.held_bytes += bytes - std::exchange(connection.counted_bytes, bytes);
   budget_.buffer_bytes = totals_.buffer_bytes +=
       buffer_bytes - std::exchange(connection.counted_buffer_bytes, buffer_bytes);
@@ -229,6 +232,22 @@ ClientServer::Connections::iterator ClientServer::end(Connections::iterator at) 
   const auto next = connections_.erase(at);
   budget_.buffer_bytes = totals_.buffer_bytes;  // it may have been the last to keep some messages
   return next;
+}
+
+void ClientServer::refuse_backlogs(uint64_t now_ms) {
+  std::set<std::pair<size_t, uint32_t>, std::greater<>> stuck;  // their bytes, and their ids
+  for (const auto& [id, connection] : connections_) {
+    const uint64_t since_ms = connection->backlog_stuck_since_ms();
+    if (since_ms != 0 && since_ms + limits_.evicted_after_ms <= now_ms)
+      stuck.emplace(connection->backlog_bytes(), id);
+  }
+  for (const uint32_t id : stuck | std::views::values) {
+    ClientConnection& connection = *connections_.at(id);
+    if (!connection.is_backlog_full()) return;
+    connection.refuse_backlog();
+    count_held(connection);
+    ++stats_.cut_off;
+  }
 }
 
 void ClientServer::evict(uint64_t now_ms) {
@@ -290,6 +309,7 @@ void ClientServer::sweep() {
         connection.is_logging_in() && connection.has_hung_up() && !logins_->hang_up(at->first);
     at = is_broken || over || may_be_gone || yields_login ? end(at) : std::next(at);
   }
+  refuse_backlogs(now_ms);
   evict(now_ms);
   end_hung_up();
 }

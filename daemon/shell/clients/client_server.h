@@ -69,7 +69,8 @@ struct ClientTotals {
   std::atomic<size_t> arriving = 0;  // accepted, and waiting for a thread or for their handshake
   std::atomic<size_t> connected = 0;
   std::atomic<size_t> held_bytes = 0;    // as last counted
-  std::atomic<size_t> buffer_bytes = 0;  // of those, without a permit
+  std::atomic<size_t> buffer_bytes = 0;  // of those, without a permit, and in no backlog
+  std::atomic<size_t> backlog_bytes = 0;
   LoginQueue logins;
   SharedSlowLog slow_log;
 };
@@ -141,6 +142,9 @@ class ClientServer : private ClientConnection::Owner {
   void note_failed_login(const std::string& remote, std::string_view why);
   void renew_users();
   Connections::iterator end(Connections::iterator at);
+  // A client that neither reads nor is read from would wait for ever. The longest backlog goes
+  // first, which may make room for the others.
+  void refuse_backlogs(uint64_t now_ms);
   // While others wait, closes the largest holder that has stalled.
   void evict(uint64_t now_ms);
   void on_reply_to_closed(uint32_t id);

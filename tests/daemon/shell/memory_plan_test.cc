@@ -25,6 +25,10 @@ TEST_CASE("memory plan: the shares leave room for the program, and each is enoug
     CHECK(all >= (mib << 20) / 5 * 2);
     // The largest command, and the largest value between daemons.
     CHECK(clients.buffer_bytes >= 2 * resp::SessionLimits().command_bytes_max);
+    // The longest backlog fits, and takes little more than unread messages may.
+    CHECK(clients.backlog_bytes == 256 << 20);
+    CHECK(clients.input_bytes > clients.backlog_bytes);
+    CHECK(clients.input_bytes <= 2 * clients.buffer_bytes + (mib << 20) / 50);
     CHECK(loop.peers.stranger_bytes_max >= 2 * node::kValueBytesMax);
   }
 }

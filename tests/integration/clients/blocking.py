@@ -140,8 +140,10 @@ def closed_behind():
 def unreadable_behind():
     """What is behind the pop is more than the daemon keeps, so it could not see a close."""
     with socket.create_connection(("127.0.0.1", PORTS[0]), timeout=20) as waiter, waiter.makefile("rb") as replies:
-        waiter.sendall(b"BRPOP orders 0\r\n" + b"PING\r\n" * 11_500_000)
-        expect("its wait ends, and nothing else runs", replies.read(), b"*-1\r\n")
+        waiter.sendall(b"BRPOP orders 0\r\n" + b"PING\r\n" * 50_000_000)
+        expect("its wait ends", replies.readline(), b"*-1\r\n")
+        expect("it is told why", replies.readline().startswith(b"-TOOBIG 256 MiB of commands wait behind one"), True)
+        expect("nothing else runs", replies.read(), b"")
 
 
 def leave():
