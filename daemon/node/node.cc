@@ -6,6 +6,7 @@
 
 #include "daemon/node/health/member_changes.h"
 #include "daemon/node/node_impl.h"
+#include "daemon/node/operators/durability_reply.h"
 
 namespace torc::node {
 
@@ -377,6 +378,8 @@ void Node::Impl::run_for_client(RequestId id, Request& request) {
     backups_.on_request(id, std::move(*backup));
   } else if (std::holds_alternative<TimeRequest>(request)) {
     time_desk_.on_request(id);
+  } else if (const auto* asked = std::get_if<DurabilityRequest>(&request)) {
+    runtime_.env.answer(id, durability_reply(*cluster_.view, time_.best_time_ms(), *asked));
   } else if (const auto* size = std::get_if<SizeRequest>(&request)) {
     status_.on_size(id, size->database);
   } else {

@@ -332,8 +332,15 @@ struct RingRequest {        // TORC.RING
 struct SizeRequest {  // DBSIZE
   Database database = 0;
 };
-struct StatusRequest {};                // TORC.STATUS
-struct TimeRequest {};                  // TIME: answered with milliseconds since the Unix epoch
+struct StatusRequest {};  // TORC.STATUS
+struct TimeRequest {};    // TIME: answered with milliseconds since the Unix epoch
+// WAIT, WAITAOF and LASTSAVE
+struct DurabilityRequest {
+  enum class Verb : uint8_t { kStored, kSynced, kLastSave };
+  Verb verb = Verb::kStored;
+  uint8_t copies = UINT8_MAX;    // the fewest that a level of its connection has asked for
+  bool syncs_each_write = true;  // the shell fills this in
+};
 struct InfoRequest {                    // INFO
   std::vector<std::string> sections{};  // in small letters; empty: all
   bool is_redis_cluster = false;        // at the port of its connection
@@ -357,6 +364,20 @@ struct InfoRequest {                    // INFO
   std::vector<CommandStats> by_command{};
   uint64_t hits = 0;
   uint64_t misses = 0;
+  uint64_t errors = 0;
+  uint64_t commands_per_second = 0;
+  uint64_t clients_max = 0;
+  uint64_t clients_refused = 0;
+  uint64_t clients_cut_off = 0;
+  uint64_t client_bytes = 0;  // held for them
+  uint64_t received_bytes = 0;
+  uint64_t sent_bytes = 0;
+  uint64_t peak_memory_bytes = 0;
+  uint64_t system_memory_bytes = 0;
+  uint64_t system_cpu_us = 0;
+  uint64_t user_cpu_us = 0;
+  int64_t process_id = 0;
+  bool syncs_each_write = true;
 };
 
 struct PlanRequest {
@@ -416,7 +437,7 @@ using Request =
                  AcceptLossRequest, BackupRequest, AutopilotRequest, HotKeysRequest,
                  TransactionRequest, ScriptRequest, FlushRequest, PublishRequest, SubscribeRequest,
                  TopicsRequest, ClientsRequest, TagRequest, BlockingRequest, UnblockRequest,
-                 SentinelRequest>;
+                 SentinelRequest, DurabilityRequest>;
 
 template <typename... Kinds>
 bool is_one_of(const Request& request) {
