@@ -56,7 +56,7 @@ void Pipeline::add_text(std::string_view text) {
   if (is_broken()) return;
   if (empty()) {
     count(command_, text);
-    output_.append(text);
+    if (!is_silent_) output_.append(text);
   } else {
     push(Rendering::kText, Protocol::kResp2).content = std::string(text);
     waiting_bytes_ += text.size();
@@ -116,8 +116,11 @@ Pipeline::Entry& Pipeline::push(Rendering rendering, Protocol protocol) {
     ring_ = std::move(larger);
   }
   Entry& added = entry(head_ + count_++);
-  static_cast<Progress&>(added) = {
-      .rendering = rendering, .protocol = protocol, .command = command_, .arguments = arguments_};
+  static_cast<Progress&>(added) = {.rendering = rendering,
+                                   .protocol = protocol,
+                                   .command = command_,
+                                   .is_silent = is_silent_,
+                                   .arguments = arguments_};
   return added;
 }
 

@@ -43,8 +43,10 @@ class Pipeline {
   bool has_room_for_part() const;
 
   // What is added from now on belongs to this command, which has so many arguments behind its name.
-  void begin(CommandNumber command, size_t arguments) {
+  // The answer of a silent one is counted, but not sent.
+  void begin(CommandNumber command, size_t arguments, bool is_silent = false) {
     command_ = command;
+    is_silent_ = is_silent;
     arguments_ = static_cast<uint32_t>(arguments);
   }
 
@@ -135,6 +137,7 @@ class Pipeline {
     CommandNumber command = 0;
     bool may_need_permit = false;
     bool only_reads = false;
+    bool is_silent = false;
     Sort sort = Sort::kAlone;
     uint32_t arguments = 0;    // of its command
     uint32_t sharers = 0;      // so many entries behind it, that its request stands for
@@ -195,6 +198,7 @@ class Pipeline {
   CommandCounts* const counts_;
   CommandTimer& timer_;
   CommandNumber command_ = 0;
+  bool is_silent_ = false;
   uint32_t arguments_ = 0;
 
   // Entries by sequence number, which is also the low half of their request's id; size a power of

@@ -17,6 +17,7 @@ void Pipeline::flush() {
     Entry& front = entry(head_);
     const size_t before = output_.size();
     if (!is_broken()) write(front);
+    if (front.is_silent) output_.resize(before);
     front.content = std::monostate();
     if (const size_t bytes = front.permit.bytes(); bytes != 0) {
       done_permit_bytes_ -= bytes;
