@@ -250,14 +250,14 @@ class Checker {
     if (s == nullptr) return;
     const std::string_view text = input::trimmed(s->text);
     if (const auto us = input::to_number<int64_t>(text)) {
-      out.slower_than_us = *us;
+      out.threshold = *us;
       return;
     }
     const bool has_unit = text.find_first_not_of("0123456789.") != text.npos;
     const auto time = input::parse_duration(text, std::chrono::milliseconds(1));
     if (!has_unit || !time || *time > std::chrono::days(1))
       return fail(*s, "expected a duration like 50ms of at most a day, whole microseconds, or -1");
-    out.slower_than_us = std::chrono::microseconds(*time).count();
+    out.threshold = std::chrono::microseconds(*time).count();
   }
 
   void read_addresses(Config& config) {

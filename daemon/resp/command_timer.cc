@@ -13,6 +13,14 @@ namespace {
 constexpr size_t kLoggedWordsMax = 32;
 constexpr size_t kLoggedWordBytesMax = 128;
 
+constexpr char kTimed = 1;
+constexpr char kSecret = 2;
+
+bool takes(const SlowLog* log, uint64_t amount) {
+  const int64_t threshold = log != nullptr ? log->settings().threshold : -1;
+  return threshold >= 0 && std::cmp_greater_equal(amount, threshold);
+}
+
 size_t kept_words(size_t words) {
   return words <= kLoggedWordsMax ? words : kLoggedWordsMax - 1;
 }
@@ -24,11 +32,13 @@ void append_size(size_t size, std::string& out) {
 
 }  // namespace
 
-void CommandTimer::on_command(const Arguments& arguments, Timing timing) {
-  if (connection_.info.slow_log == nullptr) return;
+void CommandTimer::on_command(const Arguments& arguments, size_t request_bytes, Timing timing) {
+  if (connection_.info.logs.slow == nullptr) return;
   if (words_.empty()) restart();
-  words_.push_back(static_cast<char>(timing));
-  if (timing != Timing::kLogged) return;
+  words_.push_back(
+      static_cast<char>((timing.is_timed ? kTimed : 0) | (timing.is_secret ? kSecret : 0)));
+  if (timing.is_secret) return;
+  append_size(request_bytes, words_);
   const size_t words = arguments.size();
   append_size(words, words_);
   for (size_t i = 0; i < kept_words(words); ++i) {
@@ -38,26 +48,35 @@ void CommandTimer::on_command(const Arguments& arguments, Timing timing) {
 }
 
 void CommandTimer::restart() {
-  if (const SlowLog* const slow_log = connection_.info.slow_log)
+  if (const SlowLog* const slow_log = connection_.info.logs.slow)
     batch_since_us_ = since_us_ = slow_log->now_us();
 }
 
-std::optional<uint64_t> CommandTimer::on_answer() {
+std::optional<uint64_t> CommandTimer::on_answer(size_t reply_bytes) {
   if (words_.empty()) return std::nullopt;  // an error of the protocol answers no command
-  const SlowLog& slow_log = *connection_.info.slow_log;
-  const uint64_t began_us = std::exchange(since_us_, slow_log.now_us());
+  const CommandLogs& logs = connection_.info.logs;
+  const uint64_t began_us = std::exchange(since_us_, logs.slow->now_us());
   const uint64_t duration_us = since_us_ - began_us;
-  const int64_t threshold_us = slow_log.settings().slower_than_us;
-  const auto timing = static_cast<Timing>(words_[taken_++]);
-  const size_t words = timing == Timing::kLogged ? take_number() : 0;
-  if (words > 0 && threshold_us >= 0 && std::cmp_greater_equal(duration_us, threshold_us)) {
-    log(words, duration_us);
-  } else {
-    for (size_t i = 0; i < kept_words(words); ++i) take_word();
+  const char timing = words_[taken_++];
+  const bool is_timed = (timing & kTimed) != 0;
+  if ((timing & kSecret) == 0) {
+    const size_t request_bytes = take_number();
+    const size_t words = take_number();
+    std::optional<SlowCommand> command;
+    const auto offer = [&](SlowLog* log, uint64_t amount) {
+      if (!takes(log, amount)) return;
+      if (!command) command = take_command(words);
+      command->amount = amount;
+      log->add(*command);
+    };
+    if (is_timed) offer(logs.slow, duration_us);
+    offer(logs.large_requests, request_bytes);
+    offer(logs.large_replies, reply_bytes);
+    for (size_t i = 0; !command && i < kept_words(words); ++i) take_word();
   }
   // No more is moved than was taken.
   if (taken_ >= words_.size() - taken_) words_.erase(0, std::exchange(taken_, 0));
-  if (timing == Timing::kNone) return std::nullopt;
+  if (!is_timed) return std::nullopt;
   return since_us_ - batch_since_us_;
 }
 
@@ -79,12 +98,11 @@ CommandTimer::Word CommandTimer::take_word() {
   return {kept, bytes};
 }
 
-void CommandTimer::log(size_t words, uint64_t duration_us) {
+SlowCommand CommandTimer::take_command(size_t words) {
   const auto more = [](size_t count, const char* noun) {
     return "... (" + std::to_string(count) + " more " + noun + ")";
   };
-  SlowCommand command{.duration_us = duration_us,
-                      .remote = connection_.info.remote,
+  SlowCommand command{.remote = connection_.info.remote,
                       .client_name = connection_.names.name.substr(0, kLoggedWordBytesMax)};
   for (size_t i = 0; i < kept_words(words); ++i) {
     const auto [kept, bytes] = take_word();
@@ -93,7 +111,7 @@ void CommandTimer::log(size_t words, uint64_t duration_us) {
   }
   if (words > kept_words(words))
     command.words.push_back(more(words - kept_words(words), "arguments"));
-  connection_.info.slow_log->add(std::move(command));
+  return command;
 }
 
 }  // namespace torc::resp

@@ -22,7 +22,8 @@ constexpr auto kOwnCommands = std::to_array<Command>({
     {{"CLIENT", -2, "noscript loading stale", {}, "connection", "Names this connection, lists or closes those of this daemon"}, handlers::client},
     {{"CLUSTER", -2, "stale", {}, "", "At the port of --redis-cluster: describes a Redis Cluster of one node"}, handlers::cluster},
     {{"COMMAND", -1, "loading stale", {}, "connection", "Describes the commands"}, handlers::command},
-    {{"CONFIG", -2, "admin noscript loading stale", {}, "", "Shows settings, or sets those of SLOWLOG"}, handlers::config},
+    {{"COMMANDLOG", -2, "admin loading stale", {}, "", "The slow commands of this daemon, and its large requests and replies"}, handlers::commandlog},
+    {{"CONFIG", -2, "admin noscript loading stale", {}, "", "Shows settings, or sets those of SLOWLOG and COMMANDLOG"}, handlers::config},
     {{"DBSIZE", 1, "readonly fast", {}, "keyspace", "Counts the keys of the database, in the whole cluster"}, handlers::dbsize},
     {{"DISCARD", 1, "noscript loading stale fast", {}, "transaction", "Forgets what was queued since MULTI"}, handlers::discard},
     {{"EVAL", -3, "noscript stale", {.count_at = 2}, "scripting", "Runs a Lua script on its keys, in one step"}, handlers::eval},
@@ -35,6 +36,7 @@ constexpr auto kOwnCommands = std::to_array<Command>({
     {{"HELLO", -1, "noscript loading stale fast no_auth", {}, "connection", "Chooses the protocol version"}, handlers::hello},
     {{"INFO", -1, "readonly loading stale", {}, "", "Describes this daemon"}, handlers::info},
     {{"KEYS", 2, "readonly", {}, "keyspace", "All keys that match a pattern, in a small cluster"}, handlers::keys},
+    {{"LASTSAVE", 1, "loading stale fast", {}, "", "The time until which acknowledged writes are on disk"}, handlers::lastsave},
     {{"MULTI", 1, "noscript loading stale fast", {}, "transaction", "Queues the following commands for EXEC"}, handlers::multi},
     {{"PSUBSCRIBE", -2, "pubsub noscript loading stale", {}, "pubsub", "Receives the messages of all channels that match"}, handlers::subscribe},
     {{"PUBSUB", -2, "pubsub loading stale", {}, "pubsub", "Channels and subscribers of the whole cluster"}, handlers::pubsub},
@@ -75,6 +77,8 @@ constexpr auto kOwnCommands = std::to_array<Command>({
     {{"TORC.TAG", -3, "admin", {}, "", "Sets tags of a member, as key=value; key= removes one"}, handlers::tag},
     {{"UNSUBSCRIBE", -1, "pubsub noscript loading stale", {}, "pubsub", "Ends SUBSCRIBE"}, handlers::subscribe},
     {{"UNWATCH", 1, "noscript loading stale fast", {}, "transaction", "Watches no key any more"}, handlers::unwatch},
+    {{"WAIT", 3, "noscript", {}, "connection", "How many further copies the writes of this connection have, at once"}, handlers::wait},
+    {{"WAITAOF", 4, "noscript", {}, "connection", "How many of their copies are synced to disk, at once"}, handlers::waitaof},
     {{"WATCH", -2, "readonly noscript loading stale fast", {1, -1, 1}, "transaction", "Has EXEC do nothing if one of the keys changes before it"}, handlers::watch},
 });
 // clang-format on

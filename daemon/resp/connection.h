@@ -33,6 +33,9 @@ struct Usage {
   CommandNumber last_command = 0;
 };
 
+// CLIENT REPLY
+enum class Replies : uint8_t { kOn, kOff, kSkipNext, kSkipThis };
+
 struct Connection {
   SessionInfo info;
   std::function<Usage()> usage;
@@ -46,7 +49,9 @@ struct Connection {
   std::string_view client_verb{};  // of its last CLIENT command; a literal
   uint64_t random = 0;             // the state of node::next_random(); 0: not yet seeded
   node::Database database = 0;
-  bool has_used_levels = false;  // by TORC.CONSISTENCY
+  bool has_used_levels = false;       // by TORC.CONSISTENCY
+  uint8_t fewest_copies = UINT8_MAX;  // that a level for writes has asked for, for WAIT
+  Replies replies = Replies::kOn;
 
   std::string stored_key(std::string_view name) const {
     return storage::stored_key(database, name);

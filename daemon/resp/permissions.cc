@@ -89,9 +89,10 @@ bool is_permitted(const User& user, const Command& command, const Arguments& arg
     answer_error("NOPERM 'script list' is for users who may read all keys", action);
     return false;
   }
-  if (command.handler == handlers::slowlog && equals_word(arguments[1], "GET") &&
-      !(user.may_read && user.may_use_all())) {
-    answer_error("NOPERM 'slowlog get' shows values, and is for users who may read all keys",
+  if ((command.handler == handlers::slowlog || command.handler == handlers::commandlog) &&
+      equals_word(arguments[1], "GET") && !(user.may_read && user.may_use_all())) {
+    answer_error("NOPERM '" + lower_case(command.name) +
+                     " get' shows values, and is for users who may read all keys",
                  action);
     return false;
   }

@@ -11,9 +11,21 @@ struct Group {
 };
 
 constexpr auto kGroups = std::to_array<Group>({
-    {"is for modules, and torc loads none", " MODULE "},
+    {"is for replicas, and torc copies every key by itself: add a member with `torcd --join`, or "
+     "copy from a Redis with `torc import --from`",
+     " REPLICAOF SLAVEOF "},
+    {"is for replicas, and no Redis can be one of torc: copy the keys with `torc export`",
+     " PSYNC REPLCONF SYNC "},
+    {"is not needed, since every daemon takes writes: stop one, or remove it with `torc leave`",
+     " FAILOVER "},
+    {"is not needed, since every write is stored on disk: for a copy, use `torc backup`",
+     " BGREWRITEAOF BGSAVE SAVE "},
+    {"is for the internals of Redis: look at torc with INFO, SLOWLOG or `torc status`", " DEBUG "},
+    {"is for modules, and torc loads none: put the logic into a script, and use EVAL", " MODULE "},
     {"is for functions, and torc has scripts only: use EVAL", " FCALL FCALL_RO FUNCTION "},
-    {"would have to move all keys of two databases at one moment", " SWAPDB "},
+    {"would have to move all keys of two databases at one moment: have the clients SELECT the "
+     "other one",
+     " SWAPDB "},
     {"is for geographic indexes, which torc does not have",
      " GEOADD GEODIST GEOHASH GEOPOS GEORADIUS GEORADIUSBYMEMBER GEOSEARCH GEOSEARCHSTORE "},
     {"is not available in this version of torc", " LCS OBJECT RANDOMKEY "},

@@ -10,6 +10,7 @@
 #include "daemon/resp/backlog.h"
 #include "daemon/resp/command_timer.h"
 #include "daemon/resp/commands.h"
+#include "daemon/resp/commands/handlers.h"
 #include "daemon/resp/connection.h"
 #include "daemon/resp/parser.h"
 #include "daemon/resp/pipeline.h"
@@ -34,7 +35,7 @@ void release_if_large(std::string& buffer) {
 // whose rights set_user() checks; and SLOWLOG shows them.
 bool waits_for_earlier(const Arguments& arguments, const Connection& connection) {
   if (arguments.size() == 0) return false;
-  if (equals_word(arguments[0], "SLOWLOG")) return true;
+  if (equals_word(arguments[0], "SLOWLOG") || equals_word(arguments[0], "COMMANDLOG")) return true;
   const Command* const command = connection.user ? find_command(arguments[0]) : nullptr;
   return command != nullptr && command->needs_no_user();
 }
@@ -42,10 +43,16 @@ bool waits_for_earlier(const Arguments& arguments, const Connection& connection)
 CommandTimer::Timing timing_of(const Action& action, const Connection& connection) {
   const bool blocks = action.kind == Action::Kind::kRequest &&
                       node::is_one_of<node::BlockingRequest>(action.request);
-  if (blocks || connection.transaction.is_open) return CommandTimer::Timing::kNone;
   // A login has a password, and what is refused may have one, like ACL SETUSER.
   const bool is_secret = is_error(action) || commands()[action.command - 1].needs_no_user();
-  return is_secret ? CommandTimer::Timing::kCounted : CommandTimer::Timing::kLogged;
+  return {.is_timed = !blocks && !connection.transaction.is_open, .is_secret = is_secret};
+}
+
+// What confirms a subscription is a message, and so it is sent like these.
+bool is_silent(const Action& action, const Connection& connection) {
+  return connection.replies != Replies::kOn &&
+         (action.command == 0 || is_error(action) ||
+          commands()[action.command - 1].handler != handlers::subscribe);
 }
 
 // Such a client may go on at a lower level, or with other keys; or it listens to the Sentinel.
@@ -369,11 +376,13 @@ class Session::Impl {
     if (arguments.size() == 0) return;
     const size_t bytes =
         permit_.bytes() != 0 ? 0 : parser_.consumed() + connection_.transaction.held_bytes();
+    if (connection_.replies == Replies::kSkipNext) connection_.replies = Replies::kSkipThis;
     interpret(arguments, connection_, action_);
     if (connection_.info.needs_user) choose_limits();  // RESET ends a login
-    pipeline_.begin(action_.command, arguments.size() - 1);
+    pipeline_.begin(action_.command, arguments.size() - 1, is_silent(action_, connection_));
+    if (connection_.replies == Replies::kSkipThis) connection_.replies = Replies::kOn;
     if (expects_refusals(action_, connection_)) pipeline_.keep_client();
-    timer_.on_command(arguments, timing_of(action_, connection_));
+    timer_.on_command(arguments, parser_.consumed(), timing_of(action_, connection_));
     if (action_.is_audited ||
         (action_.kind == Action::Kind::kRequest && is_audited(action_.request)))
       env_.on_audited(audited_words(arguments));
@@ -434,6 +443,7 @@ class Session::Impl {
     if (last_error_.empty()) return;
     std::string text;
     ReplyWriter(text, connection_.protocol).error(last_error_);
+    pipeline_.begin(action_.command, 0);  // it is never silent
     pipeline_.add_text(text);
   }
 

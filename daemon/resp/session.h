@@ -87,7 +87,7 @@ struct SessionInfo {
   std::string version;                   // of torc
   bool needs_user = false;               // nothing may run before AUTH
   std::optional<ClusterNode> cluster{};  // none: it is told of a standalone Redis
-  SlowLog* slow_log = nullptr;           // null: no command is timed
+  CommandLogs logs{};
 };
 
 struct Connection;

@@ -1,5 +1,6 @@
-// SlowLog: the commands that have taken longest at this daemon, for SLOWLOG. All sessions share
-// one, from any thread. The shell implements it, since that takes clocks and a lock.
+// SlowLog: the commands that have taken longest at this daemon, for SLOWLOG; two more have the
+// largest requests and replies, for COMMANDLOG. All sessions share them, from any thread. The shell
+// implements it, since that takes clocks and a lock.
 #pragma once
 
 #include <cstddef>
@@ -13,14 +14,15 @@ namespace torc::resp {
 struct SlowLogSettings {
   static constexpr uint32_t kLengthLimit = 10'000;  // an entry has up to 6 KB
 
-  int64_t slower_than_us = 10'000;  // 0: all commands; negative: none
+  int64_t threshold = 10'000;  // microseconds or bytes; 0: all commands; negative: none
   uint32_t max_len = 128;
 };
+constexpr SlowLogSettings kLargeLogSettings = {.threshold = 1 << 20};
 
 struct SlowCommand {
   uint64_t id = 0;
   int64_t unix_seconds = 0;
-  uint64_t duration_us = 0;
+  uint64_t amount = 0;  // microseconds or bytes
   std::vector<std::string> words{};
   std::string remote{};
   std::string client_name{};
@@ -40,6 +42,13 @@ class SlowLog {
   virtual std::vector<SlowCommand> newest(size_t count) const = 0;
   virtual size_t size() const = 0;
   virtual void clear() = 0;
+};
+
+// Each may be null. Without the first, no command is timed or logged.
+struct CommandLogs {
+  SlowLog* slow = nullptr;
+  SlowLog* large_requests = nullptr;
+  SlowLog* large_replies = nullptr;
 };
 
 }  // namespace torc::resp

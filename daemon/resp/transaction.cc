@@ -91,7 +91,7 @@ void Transaction::add_text(std::string text) {
 void Transaction::add_question(node::Request question, Rendering rendering) {
   if (questions.size() == kQuestionsMax) {
     refuse(": it has more than " + std::to_string(kQuestionsMax) +
-           " of TIME, INFO, DBSIZE and CLIENT LIST");
+           " of TIME, INFO, DBSIZE, WAIT and their kin");
   }
   size_t words = 0;
   if (const auto* const info = std::get_if<node::InfoRequest>(&question)) {

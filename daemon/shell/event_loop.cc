@@ -202,6 +202,8 @@ void EventLoop::on_message(pb::Envelope& message) {
 
 void EventLoop::on_command(node::RequestId id, node::Request&& request) {
   if (auto* info = std::get_if<node::InfoRequest>(&request)) describe_clients(*info);
+  if (auto* asked = std::get_if<node::DurabilityRequest>(&request))
+    asked->syncs_each_write = config_.durability_sync;
   if (running_) node_->on_command(id, std::move(request), now());
 }
 
@@ -215,6 +217,14 @@ void EventLoop::describe_clients(node::InfoRequest& info) const {
   info.writes = totals.writes.requests;
   info.unavailable = totals.all.unavailable;
   info.timeouts = totals.all.timeouts;
+  info.errors = totals.all.errors;
+  info.commands_per_second = stats.commands_per_second;
+  info.clients_max = config_.clients.clients_max;
+  info.clients_refused = stats.refused;
+  info.clients_cut_off = stats.cut_off;
+  info.client_bytes = stats.held_bytes;
+  info.received_bytes = stats.received_bytes;
+  info.sent_bytes = stats.sent_bytes;
   info.hits = totals.all.hits;
   info.misses = totals.all.misses;
   info.read_latencies = totals.reads.latency.to_string();
@@ -227,6 +237,17 @@ void EventLoop::describe_clients(node::InfoRequest& info) const {
   }
   size_t resident = 0;
   if (uv_resident_set_memory(&resident) == 0) info.memory_bytes = resident;
+  info.system_memory_bytes = uv_get_total_memory();
+  info.process_id = uv_os_getpid();
+  info.syncs_each_write = config_.durability_sync;
+  uv_rusage_t usage{};
+  if (uv_getrusage(&usage) != 0) return;
+  const auto microseconds = [](const uv_timeval_t& time) {
+    return static_cast<uint64_t>(time.tv_sec * 1'000'000 + time.tv_usec);
+  };
+  info.peak_memory_bytes = usage.ru_maxrss * 1024;
+  info.system_cpu_us = microseconds(usage.ru_stime);
+  info.user_cpu_us = microseconds(usage.ru_utime);
 }
 
 void EventLoop::on_wake() {

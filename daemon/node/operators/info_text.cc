@@ -1,10 +1,12 @@
 #include "daemon/node/operators/info_text.h"
 
 #include <algorithm>
+#include <format>
 #include <string_view>
 #include <type_traits>
 
 #include "daemon/node/base/text.h"
+#include "daemon/node/operators/durability_reply.h"
 
 namespace torc::node {
 namespace {
@@ -15,6 +17,19 @@ bool is_wanted(const std::vector<std::string>& wanted, std::string_view section,
            (one == "default" && is_default);
   };
   return (wanted.empty() && is_default) || std::ranges::any_of(wanted, means_it);
+}
+
+// Like 1.50M.
+std::string human_bytes(uint64_t bytes) {
+  if (bytes < 1024) return std::to_string(bytes) + "B";
+  std::string_view units = "KMGTP";
+  double amount = static_cast<double>(bytes) / 1024;
+  for (; amount >= 1024 && units.size() > 1; units.remove_prefix(1)) amount /= 1024;
+  return std::format("{:.2f}{}", amount, units.front());
+}
+
+std::string seconds_of(uint64_t us) {
+  return std::format("{}.{:06}", us / 1'000'000, us % 1'000'000);
 }
 
 // Writes the sections that are wanted, with a blank line between them.
@@ -45,6 +60,11 @@ class InfoWriter {
     text_ += "\r\n";
   }
 
+  void bytes_fields(const std::string& name, uint64_t bytes) {
+    field(name, bytes);
+    field(name + "_human", human_bytes(bytes));
+  }
+
   std::string take() { return std::move(text_); }
 
  private:
@@ -72,36 +92,53 @@ std::string info_text(const Runtime& runtime, const ClusterState& cluster, const
   InfoWriter out(request.sections);
 
   out.section("Server");
-  out.field("redis_version", "7.0.0");
+  out.field("redis_version", "7.2.4");  // as Valkey says
   out.field("redis_mode", request.is_redis_cluster ? "cluster" : "standalone");
   out.field("arch_bits", 8 * sizeof(void*));
   out.field("torc_version", runtime.config.version);
+  out.field("process_id", request.process_id);
   out.field("run_id", cluster.self.to_string() + hex(runtime.disk_mark.start));  // of this start
   out.field("tcp_port", runtime.config.client.port);
+  out.field("server_time_usec", time.best_time_ms() * 1000);
   out.field("uptime_in_seconds", uptime);
   out.field("uptime_in_days", uptime / 86'400);
 
   out.section("Clients");
   out.field("connected_clients", request.clients_connected);
+  out.field("maxclients", request.clients_max);
   out.field("blocked_clients", metrics.blocked_clients);
 
   out.section("Memory");
-  out.field("used_memory", request.memory_bytes);
-  out.field("maxmemory", 0);
+  out.bytes_fields("used_memory", request.memory_bytes);
+  out.bytes_fields("used_memory_rss", request.memory_bytes);
+  out.bytes_fields("used_memory_peak", std::max(request.peak_memory_bytes, request.memory_bytes));
+  out.bytes_fields("total_system_memory", request.system_memory_bytes);
+  out.bytes_fields("maxmemory", 0);
   out.field("maxmemory_policy", "noeviction");
+  out.field("mem_fragmentation_ratio", "1.00");  // of the two fields above that are the same
+  out.field("mem_clients_normal", request.client_bytes);
 
   out.section("Persistence");  // torc never saves as a whole
   out.field("loading", is_loading ? 1 : 0);
+  out.field("rdb_changes_since_last_save", 0);
   out.field("rdb_bgsave_in_progress", 0);
+  out.field("rdb_last_save_time", last_save_seconds(time.best_time_ms(), request.syncs_each_write));
+  out.field("aof_enabled", 1);
   out.field("aof_rewrite_in_progress", 0);
 
   out.section("Stats");
   out.field("total_connections_received", request.clients_accepted);
   out.field("total_commands_processed", request.commands);
+  out.field("instantaneous_ops_per_sec", request.commands_per_second);
+  out.field("total_net_input_bytes", request.received_bytes);
+  out.field("total_net_output_bytes", request.sent_bytes);
+  out.field("rejected_connections", request.clients_refused);
+  out.field("total_error_replies", request.errors);
   out.field("keyspace_hits", request.hits);
   out.field("keyspace_misses", request.misses);
   out.field("expired_keys", metrics.expired_records);
   out.field("evicted_keys", 0);
+  out.field("evicted_clients", request.clients_cut_off);
   out.field("torc_gets", request.reads);
   out.field("torc_puts", request.writes);
   out.field("torc_unavailable", request.unavailable);
@@ -120,6 +157,10 @@ std::string info_text(const Runtime& runtime, const ClusterState& cluster, const
   out.section("Replication");
   out.field("role", "master");
   out.field("connected_slaves", 0);
+
+  out.section("CPU");
+  out.field("used_cpu_sys", seconds_of(request.system_cpu_us));
+  out.field("used_cpu_user", seconds_of(request.user_cpu_us));
 
   out.section("Commandstats", false);
   for (const InfoRequest::CommandStats& command : request.by_command) {

@@ -26,7 +26,7 @@ void request_causal_put(node::CausalPutRequest put, Rendering rendering, Action&
 namespace handlers {
 
 void get_causal(const Arguments& arguments, Connection& connection, Action& action) {
-  const auto level = level_option(arguments, 2, true, {}, action);
+  const auto level = level_option(arguments, 2, true, {}, connection, action);
   if (!level) return;
   request_get(arguments[1], *level, Rendering::kCausal, connection, action,
               node::ValueKind::kCausal);
@@ -52,7 +52,7 @@ void set_causal(const Arguments& arguments, Connection& connection, Action& acti
       }
       put.values.emplace_back(arguments[i + 1]);
     } else if (equals_word(arguments[i], "LEVEL")) {
-      const auto level = parse_level(arguments[i + 1], false, action);
+      const auto level = parse_level(arguments[i + 1], false, connection, action);
       if (!level) return;
       put.level = *level;
     } else {
@@ -73,7 +73,7 @@ void del_causal(const Arguments& arguments, Connection& connection, Action& acti
   if (!equals_word(arguments[2], "CONTEXT")) {
     return answer_error("ERR syntax error: TORC.DELV key CONTEXT context [LEVEL level]", action);
   }
-  const auto level = level_option(arguments, 4, false, {}, action);
+  const auto level = level_option(arguments, 4, false, {}, connection, action);
   if (!level) return;
   request_causal_put({.key = connection.stored_key(arguments[1]),
                       .values = {},

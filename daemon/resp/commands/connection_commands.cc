@@ -54,6 +54,21 @@ void client_setinfo(const Arguments& arguments, Connection& connection, Action& 
   answer_ok(connection, action);
 }
 
+void client_reply(std::string_view mode, Connection& connection, Action& action) {
+  if (connection.transaction.is_open)
+    return answer_refusal("ERR Command 'client|reply' not allowed inside a transaction", action);
+  if (equals_word(mode, "ON")) {
+    connection.replies = Replies::kOn;
+  } else if (equals_word(mode, "OFF")) {
+    connection.replies = Replies::kOff;
+  } else if (!equals_word(mode, "SKIP")) {
+    return answer_error("ERR syntax error", action);
+  } else if (connection.replies != Replies::kOff) {
+    connection.replies = Replies::kSkipNext;
+  }
+  answer_ok(connection, action);
+}
+
 }  // namespace
 
 namespace handlers {
@@ -83,6 +98,7 @@ void quit(const Arguments&, Connection& connection, Action& action) {
 
 void reset(const Arguments&, Connection& connection, Action& action) {
   const bool has_subscriptions = connection.subscriptions.all() > 0;
+  const bool is_skipped = connection.replies == Replies::kSkipThis;
   connection = Connection{.info = std::move(connection.info),
                           .usage = std::move(connection.usage),
                           .protocol = Protocol::kResp2,
@@ -90,7 +106,8 @@ void reset(const Arguments&, Connection& connection, Action& action) {
                           .read_level = {},
                           .write_level = {},
                           .transaction = {},
-                          .user = nullptr};
+                          .user = nullptr,
+                          .replies = is_skipped ? Replies::kSkipThis : Replies::kOn};
   if (!has_subscriptions) return ReplyWriter(action.answer, connection.protocol).simple("RESET");
   request(node::SubscribeRequest{node::SubscribeRequest::Verb::kReset}, Rendering::kReply, action);
   action.is_barrier = true;
@@ -192,7 +209,7 @@ void hello(const Arguments& arguments, Connection& connection, Action& action) {
 void client(const Arguments& arguments, Connection& connection, Action& action) {
   constexpr auto kVerbs =
       std::to_array<std::string_view>({"SETNAME", "GETNAME", "ID", "SETINFO", "LIST", "INFO",
-                                       "KILL", "UNBLOCK", "NO-EVICT", "NO-TOUCH"});
+                                       "KILL", "UNBLOCK", "REPLY", "NO-EVICT", "NO-TOUCH"});
   const auto* const known = std::ranges::find_if(
       kVerbs, [&](std::string_view word) { return equals_word(arguments[1], word); });
   const std::string_view verb = connection.client_verb = known != kVerbs.end() ? *known : "";
@@ -211,6 +228,7 @@ void client(const Arguments& arguments, Connection& connection, Action& action) 
   if (verb == "ID" && size == 2) return writer.integer(connection.info.id);
   if (verb == "SETINFO" && size == 4) return client_setinfo(arguments, connection, action);
   if (verb == "INFO" && size == 2) return writer.verbatim(client_line(connection));
+  if (verb == "REPLY" && size == 3) return client_reply(arguments[2], connection, action);
   if (verb == "LIST") return client_list(arguments, connection, action);
   if (verb == "KILL" && size > 2) return client_kill(arguments, connection, action);
   if (verb == "UNBLOCK" && size > 2) return client_unblock(arguments, connection, action);
@@ -222,11 +240,10 @@ void client(const Arguments& arguments, Connection& connection, Action& action) 
     return answer_error("ERR syntax error", action);
   }
   if (!verb.empty()) return answer_wrong_arity("client|" + lower_case(verb), action);
-  answer_refusal(
-      "ERR unknown subcommand '" + escaped(arguments[1], 64) +
-          "': torc knows CLIENT SETNAME GETNAME ID SETINFO LIST INFO KILL UNBLOCK NO-EVICT "
-          "NO-TOUCH",
-      action);
+  answer_refusal("ERR unknown subcommand '" + escaped(arguments[1], 64) +
+                     "': torc knows CLIENT SETNAME GETNAME ID SETINFO LIST INFO KILL UNBLOCK REPLY "
+                     "NO-EVICT NO-TOUCH",
+                 action);
 }
 
 }  // namespace handlers

@@ -3,6 +3,7 @@
 // interpret() only.
 #pragma once
 
+#include <array>
 #include <initializer_list>
 #include <string_view>
 
@@ -20,11 +21,25 @@ void answer_ok(const Connection& connection, Action& action);
 // `command` in small letters; of a subcommand "command|subcommand".
 void answer_wrong_arity(std::string_view command, Action& action);
 
-constexpr std::string_view kSlowerThanName = "slowlog-log-slower-than";
-constexpr std::string_view kMaxLenName = "slowlog-max-len";
+// What CONFIG SET can change.
+struct LogSetting {
+  std::string_view name;
+  SlowLog* CommandLogs::* log;
+  bool is_length;  // else its threshold
+};
+constexpr auto kLogSettings = std::to_array<LogSetting>({
+    {"slowlog-log-slower-than", &CommandLogs::slow, false},
+    {"slowlog-max-len", &CommandLogs::slow, true},
+    {"commandlog-execution-slower-than", &CommandLogs::slow, false},
+    {"commandlog-slow-execution-max-len", &CommandLogs::slow, true},
+    {"commandlog-request-larger-than", &CommandLogs::large_requests, false},
+    {"commandlog-large-request-max-len", &CommandLogs::large_requests, true},
+    {"commandlog-reply-larger-than", &CommandLogs::large_replies, false},
+    {"commandlog-large-reply-max-len", &CommandLogs::large_replies, true},
+});
 constexpr std::string_view kConfigWords =
-    "ERR torc has CONFIG GET only, and CONFIG SET for slowlog-*: it is set by the flags and the "
-    "configuration file of torcd";
+    "ERR torc has CONFIG GET only, and CONFIG SET for slowlog-* and commandlog-*: "
+    "`torcd --help` lists all that can be set at its start";
 
 namespace handlers {
 
@@ -84,7 +99,12 @@ TORC_HANDLER(info);
 TORC_HANDLER(time);
 // slow_log_commands.cc
 TORC_HANDLER(slowlog);
+TORC_HANDLER(commandlog);
 TORC_HANDLER(config_set);
+// durability_commands.cc
+TORC_HANDLER(wait);
+TORC_HANDLER(waitaof);
+TORC_HANDLER(lastsave);
 // torc_commands.cc
 TORC_HANDLER(consistency);
 TORC_HANDLER(owners);
@@ -126,11 +146,13 @@ void request(node::Request asked, Rendering rendering, Action& action);
 
 // An integer, or the action holds the error.
 std::optional<int64_t> parse_number(std::string_view text, Action& action);
-// Likewise a level.
-std::optional<node::Level> parse_level(std::string_view text, bool is_read, Action& action);
+// Likewise a level. The connection notes one for writes.
+std::optional<node::Level> parse_level(std::string_view text, bool is_read, Connection& connection,
+                                       Action& action);
 // [LEVEL l] from argument number `from` to the end; `otherwise` if it is not there.
 std::optional<node::Level> level_option(const Arguments& arguments, size_t from, bool is_read,
-                                        node::Level otherwise, Action& action);
+                                        node::Level otherwise, Connection& connection,
+                                        Action& action);
 // Where the connection comes from.
 Address client_of(const Connection& connection);
 // The patterns of the keys, and channels, that the user may see.

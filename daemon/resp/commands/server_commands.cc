@@ -20,9 +20,7 @@ struct Setting {
   std::string value;
 };
 std::vector<Setting> settings_of(const SessionInfo& info) {
-  const SlowLogSettings slow_log =
-      info.slow_log != nullptr ? info.slow_log->settings() : SlowLogSettings();
-  return {
+  std::vector<Setting> settings = {
       {"appendfsync", "always"},
       {"appendonly", "yes"},
       {"cluster-enabled", info.cluster ? "yes" : "no"},
@@ -31,10 +29,14 @@ std::vector<Setting> settings_of(const SessionInfo& info) {
       {"maxmemory-policy", "noeviction"},
       {"proto-max-bulk-len", "16777216"},
       {"save", ""},
-      {kSlowerThanName, std::to_string(slow_log.slower_than_us)},
-      {kMaxLenName, std::to_string(slow_log.max_len)},
       {"timeout", "0"},
   };
+  for (const auto& [name, log, is_length] : kLogSettings) {
+    if (info.logs.*log == nullptr) continue;
+    const SlowLogSettings now = (info.logs.*log)->settings();
+    settings.push_back({name, std::to_string(is_length ? now.max_len : now.threshold)});
+  }
+  return settings;
 }
 
 void write_lower(std::string_view upper, ReplyWriter& writer) {

@@ -1,4 +1,5 @@
 // torc's own commands.
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -56,9 +57,7 @@ void request_typed_set(node::PutRequest put, node::ValueType type, Action& actio
   request(std::move(atomic), Rendering::kKept, action);
 }
 
-}  // namespace
-
-std::optional<node::Level> parse_level(std::string_view text, bool is_read, Action& action) {
+std::optional<node::Level> level_named(std::string_view text, bool is_read, Action& action) {
   if (equals_word(text, "ONE")) return node::Level{.kind = node::Level::kOne};
   if (equals_word(text, "QUORUM")) return node::Level{.kind = node::Level::kQuorum};
   if (equals_word(text, "LINEAR")) return node::Level{.kind = node::Level::kLinear};
@@ -76,14 +75,28 @@ std::optional<node::Level> parse_level(std::string_view text, bool is_read, Acti
   return node::Level{.kind = node::Level::kCount, .count = static_cast<uint8_t>(*count)};
 }
 
+}  // namespace
+
+std::optional<node::Level> parse_level(std::string_view text, bool is_read, Connection& connection,
+                                       Action& action) {
+  const std::optional<node::Level> level = level_named(text, is_read, action);
+  if (!level || is_read) return level;
+  if (level->kind == node::Level::kOne || level->kind == node::Level::kSloppy)
+    connection.fewest_copies = 1;
+  if (level->kind == node::Level::kCount)
+    connection.fewest_copies = std::min(connection.fewest_copies, level->count);
+  return level;
+}
+
 std::optional<node::Level> level_option(const Arguments& arguments, size_t from, bool is_read,
-                                        node::Level otherwise, Action& action) {
+                                        node::Level otherwise, Connection& connection,
+                                        Action& action) {
   if (arguments.size() == from) return otherwise;
   if (arguments.size() != from + 2 || !equals_word(arguments[from], "LEVEL")) {
     answer_error("ERR syntax error: only LEVEL and a level may follow", action);
     return std::nullopt;
   }
-  return parse_level(arguments[from + 1], is_read, action);
+  return parse_level(arguments[from + 1], is_read, connection, action);
 }
 
 namespace handlers {
@@ -105,7 +118,8 @@ void consistency(const Arguments& arguments, Connection& connection, Action& act
     if ((!read && !equals_word(arguments[i], "WRITE")) || i + 1 == arguments.size()) {
       return answer_error("ERR syntax error: TORC.CONSISTENCY [READ level] [WRITE level]", action);
     }
-    const std::optional<node::Level> level = parse_level(arguments[i + 1], read, action);
+    const std::optional<node::Level> level =
+        parse_level(arguments[i + 1], read, connection, action);
     if (!level) return;
     (read ? read_level : write_level) = *level;
   }
@@ -137,7 +151,7 @@ void status(const Arguments&, Connection&, Action& action) {
 void get_at(const Arguments& arguments, Connection& connection, Action& action) {
   const bool with_expiry = arguments.size() > 2 && equals_word(arguments[2], "WITHEXPIRY");
   const auto level =
-      level_option(arguments, with_expiry ? 3 : 2, true, connection.read_level, action);
+      level_option(arguments, with_expiry ? 3 : 2, true, connection.read_level, connection, action);
   if (!level) return;
   if (connection.transaction.is_open)
     return queue_get(arguments[1], with_expiry, connection, action);
@@ -171,7 +185,7 @@ void set_at(const Arguments& arguments, Connection& connection, Action& action) 
                           action);
     }
     if (equals_word(arguments[i], "LEVEL")) {
-      const auto level = parse_level(arguments[i + 1], false, action);
+      const auto level = parse_level(arguments[i + 1], false, connection, action);
       if (!level) return;
       put.level = *level;
       continue;
@@ -195,7 +209,7 @@ void set_at(const Arguments& arguments, Connection& connection, Action& action) 
 }
 
 void del_at(const Arguments& arguments, Connection& connection, Action& action) {
-  const auto level = level_option(arguments, 2, false, connection.write_level, action);
+  const auto level = level_option(arguments, 2, false, connection.write_level, connection, action);
   if (!level || !check_key(arguments[1], action)) return;
   if (connection.transaction.is_open)
     return request_call({"DEL", arguments[1]}, *level, connection, action);

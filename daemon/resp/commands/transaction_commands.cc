@@ -19,7 +19,8 @@ bool is_backdated(const node::Request& request) {
 // It only describes the daemon or the cluster, so it need not be a part of the atomic step.
 bool is_question(const Command& command, const Arguments& arguments) {
   return command.handler == handlers::time || command.handler == handlers::info ||
-         command.handler == handlers::dbsize ||
+         command.handler == handlers::dbsize || command.handler == handlers::wait ||
+         command.handler == handlers::waitaof || command.handler == handlers::lastsave ||
          (command.handler == handlers::client && equals_word(arguments[1], "LIST"));
 }
 

@@ -44,7 +44,7 @@ constexpr std::string_view kPlainWords =
 
 resp::SessionInfo session_info(uint32_t id, const Address& remote, const Address& local,
                                const ServerFacts& server, bool needs_user,
-                               resp::SlowLog& slow_log) {
+                               const resp::CommandLogs& logs) {
   const bool is_cluster = server.cluster && server.cluster->port == local.port;
   return {id,
           remote.to_string(),
@@ -52,7 +52,7 @@ resp::SessionInfo session_info(uint32_t id, const Address& remote, const Address
           server.version,
           needs_user,
           is_cluster ? server.cluster : std::nullopt,
-          &slow_log};
+          logs};
 }
 
 }  // namespace
@@ -79,9 +79,9 @@ ClientConnection::ClientConnection(UvHandle<uv_tcp_t> socket, uint32_t id,
             session_.on_output_freed(writer_.held_bytes());
             mark_dirty();
           }),
-      session_(session_info(id, remote_, local_address(socket_.get()), server, needs_user,
-                            owner.slow_log()),
-               {}, *this, budget, &counts) {
+      session_(
+          session_info(id, remote_, local_address(socket_.get()), server, needs_user, owner.logs()),
+          {}, *this, budget, &counts) {
   socket_->data = this;
   accepted_ms_ = uv_now(socket_->loop);
 }
@@ -347,7 +347,9 @@ bool ClientConnection::write_output() {
 
 bool ClientConnection::send(std::string& bytes) {
   if (tls_ && !tls_failed_ && !bytes.empty()) tls_->send(bytes);
-  return writer_.write(tls_ ? tls_->output() : bytes);
+  std::string& sent = tls_ ? tls_->output() : bytes;
+  owner_.on_client_written(sent.size());
+  return writer_.write(sent);
 }
 
 bool ClientConnection::flush(size_t commands_max) {

@@ -46,8 +46,9 @@ class ClientConnection : private resp::SessionEnv {
     // Whether commands may still run in this turn of the loop.
     virtual bool has_time() = 0;
     virtual HandshakeBudget& handshakes() = 0;
-    virtual resp::SlowLog& slow_log() = 0;
+    virtual resp::CommandLogs logs() = 0;
     virtual void on_client_read(size_t bytes) = 0;
+    virtual void on_client_written(size_t bytes) = 0;
     // False: enough was read in this turn of the loop, others wait.
     virtual bool may_read_more() const = 0;
     // As resp::SessionEnv::log_in.

@@ -289,8 +289,16 @@ void ClientServer::end_hung_up() {
   }
 }
 
+void ClientServer::measure_rate(uint64_t now_ms) {
+  if (now_ms - measured_ms_ < 1000) return;
+  const uint64_t commands = resp::totals_of(stats_.by_command).all.requests;
+  stats_.commands_per_second = (commands - std::exchange(measured_commands_, commands)) * 1000 /
+                               (now_ms - std::exchange(measured_ms_, now_ms));
+}
+
 void ClientServer::sweep() {
   const uint64_t now_ms = uv_now(loop_);
+  measure_rate(now_ms);
   end_strangers();
   if (access_.accounts &&
       std::exchange(users_read_, access_.accounts->times_read()) != users_read_) {
@@ -320,6 +328,9 @@ void ClientStats::add(const ClientStats& other) {
   cut_off += other.cut_off;
   strangers += other.strangers;
   wrong_passwords += other.wrong_passwords;
+  received_bytes += other.received_bytes;
+  sent_bytes += other.sent_bytes;
+  commands_per_second += other.commands_per_second;
   connected += other.connected;
   held_bytes += other.held_bytes;
   for (size_t i = 0; i < by_command.size(); ++i) by_command[i].add(other.by_command[i]);

@@ -57,8 +57,11 @@ struct ClientStats {
   uint64_t cut_off = 0;    // closed because of the memory that they held
   uint64_t strangers = 0;  // closed because they did not log in
   uint64_t wrong_passwords = 0;
-  uint64_t connected = 0;   // now
-  uint64_t held_bytes = 0;  // now
+  uint64_t received_bytes = 0;
+  uint64_t sent_bytes = 0;
+  uint64_t commands_per_second = 0;  // now
+  uint64_t connected = 0;            // now
+  uint64_t held_bytes = 0;           // now
   resp::CommandCounts by_command{};
 
   void add(const ClientStats& other);
@@ -72,7 +75,9 @@ struct ClientTotals {
   std::atomic<size_t> buffer_bytes = 0;  // of those, without a permit, and in no backlog
   std::atomic<size_t> backlog_bytes = 0;
   LoginQueue logins;
-  SharedSlowLog slow_log;
+  SharedSlowLog slow_log{resp::SlowLogSettings()};
+  SharedSlowLog large_requests{resp::kLargeLogSettings};
+  SharedSlowLog large_replies{resp::kLargeLogSettings};
 };
 
 // Connections by their ids, each with its line if the request is for a list.
@@ -122,8 +127,14 @@ class ClientServer : private ClientConnection::Owner {
   void on_client_dirty(uint32_t id) override { dirty_.push_back(id); }
   bool has_time() override;
   HandshakeBudget& handshakes() override { return handshakes_; }
-  resp::SlowLog& slow_log() override { return totals_.slow_log; }
-  void on_client_read(size_t bytes) override { read_bytes_ += bytes; }
+  resp::CommandLogs logs() override {
+    return {&totals_.slow_log, &totals_.large_requests, &totals_.large_replies};
+  }
+  void on_client_read(size_t bytes) override {
+    read_bytes_ += bytes;
+    stats_.received_bytes += bytes;
+  }
+  void on_client_written(size_t bytes) override { stats_.sent_bytes += bytes; }
   bool may_read_more() const override { return read_bytes_ < kReadBytesPerTurn; }
   std::optional<resp::LoginResult> on_client_login(uint32_t id, const std::string& user,
                                                    const std::string& password) override;
@@ -134,6 +145,7 @@ class ClientServer : private ClientConnection::Owner {
   // Flushes the clients of this line, as many as the turn has time for.
   void serve(std::vector<uint32_t>& line);
   void sweep();
+  void measure_rate(uint64_t now_ms);
   void count_held(ClientConnection& connection, bool is_open = true);
   void count_stranger(uint32_t id, ClientConnection& connection, bool is_stranger);
   void end_strangers();
@@ -177,8 +189,10 @@ class ClientServer : private ClientConnection::Owner {
   resp::Budget budget_;
   Connections connections_;
   std::unordered_map<uint32_t, Closed> closed_;
-  size_t read_bytes_ = 0;             // in this turn of the loop
-  std::optional<uint64_t> began_ns_;  // the reads of this turn, or its flush()
+  size_t read_bytes_ = 0;                 // in this turn of the loop
+  std::optional<uint64_t> began_ns_;      // the reads of this turn, or its flush()
+  uint64_t measured_ms_ = uv_now(loop_);  // when the rate of commands was
+  uint64_t measured_commands_ = 0;
   uint32_t last_id_;
   uint64_t users_read_ = 0;  // the state of the users' file that the clients' users are of
   std::set<std::pair<uint64_t, uint32_t>> strangers_;  // since when, and their ids

@@ -14,7 +14,7 @@ uint64_t SharedSlowLog::now_us() const {
 
 void SharedSlowLog::configure(const resp::SlowLogSettings& settings) {
   const std::lock_guard lock(mutex_);
-  slower_than_us_ = settings.slower_than_us;
+  threshold_ = settings.threshold;
   max_len_ = settings.max_len;
   if (commands_.size() > settings.max_len) commands_.resize(settings.max_len);
 }

@@ -1,4 +1,4 @@
-// SharedSlowLog: the resp::SlowLog of a daemon. A command that is not slow takes no lock. For any
+// SharedSlowLog: one resp::SlowLog of a daemon. A command that is not added takes no lock. For any
 // thread.
 #pragma once
 
@@ -15,8 +15,11 @@ namespace torc::shell {
 
 class SharedSlowLog final : public resp::SlowLog {
  public:
+  explicit SharedSlowLog(const resp::SlowLogSettings& settings)
+      : threshold_(settings.threshold), max_len_(settings.max_len) {}
+
   uint64_t now_us() const override;
-  resp::SlowLogSettings settings() const override { return {slower_than_us_, max_len_}; }
+  resp::SlowLogSettings settings() const override { return {threshold_, max_len_}; }
   void configure(const resp::SlowLogSettings& settings) override;
   void add(resp::SlowCommand command) override;
   std::vector<resp::SlowCommand> newest(size_t count) const override;
@@ -24,8 +27,8 @@ class SharedSlowLog final : public resp::SlowLog {
   void clear() override;
 
  private:
-  std::atomic<int64_t> slower_than_us_ = resp::SlowLogSettings().slower_than_us;
-  std::atomic<uint32_t> max_len_ = resp::SlowLogSettings().max_len;
+  std::atomic<int64_t> threshold_;
+  std::atomic<uint32_t> max_len_;
   mutable std::mutex mutex_;                // of what follows
   std::deque<resp::SlowCommand> commands_;  // the newest first
   uint64_t next_id_ = 0;

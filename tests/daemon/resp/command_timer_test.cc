@@ -58,7 +58,7 @@ TEST_CASE("slow log: a client that leaves its answers unread makes no command sl
 
 TEST_CASE("slow log: words are cut as in Redis") {
   FakeSlowLog log;
-  log.configured.slower_than_us = 0;
+  log.configured.threshold = 0;
   Talk talk({}, false, nullptr, &log);
   std::string del = "DEL";
   for (int i = 1; i < 32; ++i) del += " " + std::to_string(i);
@@ -74,7 +74,7 @@ TEST_CASE("slow log: words are cut as in Redis") {
 
 TEST_CASE("slow log: no password is in it") {
   FakeSlowLog log;
-  log.configured.slower_than_us = 0;
+  log.configured.threshold = 0;
   Talk talk({}, false, nullptr, &log);
   const std::string secrets =
       "AUTH default secret\r\nHELLO 2 AUTH default secret\r\nAUHT secret\r\n"
@@ -89,7 +89,7 @@ struct TimedTalk {
   CommandCounts counts{};
   FakeNode node;
   Budget budget;
-  Session session{{.id = 5, .remote = "", .local = "", .version = "", .slow_log = &log},
+  Session session{{.id = 5, .remote = "", .local = "", .version = "", .logs = {.slow = &log}},
                   {},
                   node,
                   budget,

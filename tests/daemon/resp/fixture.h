@@ -260,7 +260,7 @@ struct Talk {
                  .local = "127.0.0.1:7001",
                  .version = "0.1.0+20270104.055300.g9592d9d0",
                  .needs_user = needs_user,
-                 .slow_log = slow_log},
+                 .logs = {.slow = slow_log}},
                 limits, node, budget) {}
 
   // Answers the running request number `index`.

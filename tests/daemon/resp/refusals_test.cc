@@ -10,7 +10,11 @@ namespace {
 TEST_CASE("refusals: what Redis has and torc has not is refused by name, with the reason") {
   CHECK(refusal_of("fcall") == "ERR 'FCALL' is for functions, and torc has scripts only: use EVAL");
   CHECK(refusal_of("GEOADD") == "ERR 'GEOADD' is for geographic indexes, which torc does not have");
-  CHECK(refusal_of("Module") == "ERR 'MODULE' is for modules, and torc loads none");
+  CHECK(refusal_of("Module") ==
+        "ERR 'MODULE' is for modules, and torc loads none: put the logic into a script, and use "
+        "EVAL");
+  for (const char* name : {"DEBUG", "REPLICAOF", "SLAVEOF", "PSYNC", "FAILOVER", "BGSAVE"})
+    CHECK(refusal_of(name).value_or("").contains("`torc"));
 }
 
 TEST_CASE("refusals: anything else is none") {

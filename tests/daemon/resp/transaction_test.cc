@@ -196,7 +196,7 @@ TEST_CASE("transaction: commands without a key need no other") {
   talk.say({"MULTI"});
   for (size_t i = 0; i <= Transaction::kQuestionsMax; ++i) talk.say({"TIME"});
   CHECK(talk.say({"EXEC"}) ==
-        discarded(": it has more than 16 of TIME, INFO, DBSIZE and CLIENT LIST"));
+        discarded(": it has more than 16 of TIME, INFO, DBSIZE, WAIT and their kin"));
   const std::string half(Transaction::kBytesMax / 2, 'v');
   talk.say(command({"MULTI"}) + command({"ECHO", half}));
   talk.say({"ECHO", half});

@@ -377,8 +377,39 @@ def statistics():
         eventually("hits, misses and calls", lambda client=client: read(client), [hits + 3, misses + 2, calls + 5])
 
 
+def monitoring():
+    for client in map(Client, DAEMONS):
+        memory = client.info("memory")
+        expect("the memory", int(memory["total_system_memory"]), os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE"))
+        expect("its use", 0 < int(memory["used_memory_rss"]) <= int(memory["used_memory_peak"]), True)
+        expect("the CPU", float(client.info("cpu")["used_cpu_user"]) > 0, True)
+        before = client.info("stats")
+        client("ECHO", "x" * 100_000)
+        client.fails("unknown command", "NOSUCH")
+        for name, more in (("total_net_input_bytes", 100_000), ("total_net_output_bytes", 100_000), ("total_error_replies", 1)):
+            wanted = int(before[name]) + more
+            eventually(name, lambda client=client, name=name, wanted=wanted: int(client.info("stats")[name]) >= wanted, True)
+        eventually("the rate", lambda client=client: int(client.info("stats")["instantaneous_ops_per_sec"]) > 0, True)
+
+
+def durability():
+    client = Client(1)
+    expect("a majority", client.all([["SET", "k", "v"], ["WAIT", "5", "0"], ["WAITAOF", "1", "5", "0"]]), ["OK", 1, [1, 1]])
+    expect("in MULTI", client.all([["MULTI"], ["SET", "k", "v"], ["WAIT", "1", "0"], ["WAITAOF", "1", "1", "0"], ["EXEC"]])[-1], ["OK", 1, [1, 1]])
+    before = int(client("TIME")[0])
+    expect("LASTSAVE", before - 1 <= client("LASTSAVE") <= int(client("TIME")[0]) + 1, True)
+    client.fails("timeout is negative", "WAIT", 1, -1)
+    client.fails("between 0 and 1", "WAITAOF", 2, 0, 0)
+    client("TORC.GET", "k", "LEVEL", "one")
+    client("TORC.SET", "k", "v", "LEVEL", 2)
+    client.gets(1, "WAIT", 1, 0)
+    for weak in (["TORC.SET", "k", "v", "LEVEL", "one"], ["TORC.DEL", "k", "LEVEL", "1"], ["TORC.CONSISTENCY", "WRITE", "sloppy"]):
+        expect(f"after {weak}", Client(2).all([weak, ["WAIT", "1", "0"], ["WAITAOF", "1", "1", "0"]])[1:], [0, [1, 0]])
+
+
 def refusals():
     client = Client(1)
+    client.fails("evicts none", "CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
     client.fails("'MODULE' is for modules", "MODULE", "LIST")
     client.fails("out of range", "SELECT", 16)
     client.gets("OK", "SELECT", 0)

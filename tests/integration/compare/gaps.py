@@ -11,7 +11,7 @@ from connection import Connection
 # Commands about the connection, the server or all keys at once, and those of publish and subscribe. TORC.* are exempt too.
 EXEMPT = {
     "ACL", "AUTH", "CLIENT", "ECHO", "HELLO", "PING", "QUIT", "RESET", "SELECT",
-    "CLUSTER", "READONLY", "READWRITE", "ROLE", "SENTINEL",
+    "CLUSTER", "COMMANDLOG", "LASTSAVE", "READONLY", "READWRITE", "ROLE", "SENTINEL", "WAIT", "WAITAOF",
     "COMMAND", "CONFIG", "DBSIZE", "FLUSHALL", "FLUSHDB", "INFO", "MEMORY", "MOVE", "SLOWLOG", "TIME",
     "PSUBSCRIBE", "PUBLISH", "PUBSUB", "PUNSUBSCRIBE", "SPUBLISH", "SSUBSCRIBE", "SUBSCRIBE", "SUNSUBSCRIBE", "UNSUBSCRIBE",
 }

@@ -13,7 +13,7 @@ TEST_CASE("status: INFO has the fields that Redis clients look at, before and af
   NodeMetrics metrics;
   std::string text = info_text(bench.context.runtime, bench.context.cluster, bench.context.time,
                                metrics, bench.context.runtime.now.at - std::chrono::hours(1), {});
-  CHECK(text.find("# Server\r\nredis_version:7.0.0\r\n") == 0);
+  CHECK(text.find("# Server\r\nredis_version:7.2.4\r\n") == 0);
   CHECK(text.find("torc_version:1.2.3\r\n") != text.npos);
   CHECK(text.find("uptime_in_seconds:3600\r\n") != text.npos);
   CHECK(text.find("role:master\r\n") != text.npos);
@@ -46,6 +46,8 @@ TEST_CASE("status: INFO tells the sections that are wanted, and what the clients
   InfoRequest request{.sections = {"clients", "stats", "nosuch"}};
   request.clients_connected = 3;
   request.commands = 70;
+  request.system_memory_bytes = 3 << 29;
+  request.user_cpu_us = 2'000'050;
   const std::string text = info_text(bench.context.runtime, bench.context.cluster,
                                      bench.context.time, {}, bench.context.runtime.now.at, request);
   CHECK(text.find("# Clients\r\nconnected_clients:3\r\n") == 0);
@@ -53,9 +55,11 @@ TEST_CASE("status: INFO tells the sections that are wanted, and what the clients
   CHECK(text.find("total_commands_processed:70\r\n") != text.npos);
   CHECK(text.find("# Server") == text.npos);
   request.sections = {"everything"};
-  CHECK(info_text(bench.context.runtime, bench.context.cluster, bench.context.time, {},
-                  bench.context.runtime.now.at, request)
-            .find("# Server") == 0);
+  const std::string all = info_text(bench.context.runtime, bench.context.cluster,
+                                    bench.context.time, {}, bench.context.runtime.now.at, request);
+  CHECK(all.starts_with("# Server"));
+  CHECK(all.contains("total_system_memory:1610612736\r\ntotal_system_memory_human:1.50G\r\n"));
+  CHECK(all.contains("used_cpu_user:2.000050\r\n"));
 }
 
 }  // namespace

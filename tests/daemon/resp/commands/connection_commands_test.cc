@@ -55,7 +55,8 @@ TEST_CASE("connection: an unknown command is named with its first arguments, bou
 TEST_CASE("connection: commands that torc cannot have are refused with the reason") {
   Talk talk;
   CHECK(talk.say({"swapdb", "0", "1"}) ==
-        "-ERR 'SWAPDB' would have to move all keys of two databases at one moment\r\n");
+        "-ERR 'SWAPDB' would have to move all keys of two databases at one moment: have the "
+        "clients SELECT the other one\r\n");
   for (const std::string name : {"OBJECT", "LCS"}) {
     CHECK(talk.say({name, "x"}) ==
           "-ERR '" + name + "' is not available in this version of torc\r\n");
@@ -156,7 +157,7 @@ TEST_CASE("connection: CONFIG GET answers what benchmarks and clients ask for") 
   CHECK(talk.say({"CONFIG", "GET", "nothing"}) == "*0\r\n");
   CHECK(talk.say({"CONFIG", "GET"}) ==
         "-ERR wrong number of arguments for 'config|get' command\r\n");
-  CHECK(talk.say({"CONFIG", "GET", std::string(1024, '*')}).starts_with("*22"));
+  CHECK(talk.say({"CONFIG", "GET", std::string(1024, '*')}).starts_with("*18"));
   CHECK(talk.say({"CONFIG", "GET", std::string(1025, '*')}) ==
         "-TOOBIG all patterns together have at most 1024 bytes\r\n");
   CHECK(talk.say({"CONFIG", "GET", std::string(1000, '?'), std::string(25, '?')})
