@@ -29,7 +29,7 @@ class CommandTimer {
   // A batch begins with the oldest command.
   void on_batch() { batch_since_us_ = since_us_; }
   // Of the oldest command. Returns its duration in microseconds, if it is timed.
-  std::optional<uint64_t> on_answer(size_t reply_bytes = 0);
+  std::optional<uint64_t> on_answer(size_t reply_bytes);
   // The oldest command has waited for its own client until now, which does not count.
   void restart();
 

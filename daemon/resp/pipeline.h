@@ -222,6 +222,7 @@ class Pipeline {
   bool has_barrier_ = false;   // the newest entry is one
   Burst burst_;                // no answer is written while it has a refusal
   Gather gather_;
+  size_t part_bytes_ = 0;  // that the parts of the oldest command have written
   std::string output_;
   std::vector<node::Permit> output_permits_;  // of output_, behind those of what is being sent
   size_t sending_permits_ = 0;                // the latter

@@ -17,6 +17,7 @@ void Pipeline::flush() {
     Entry& front = entry(head_);
     const size_t before = output_.size();
     if (!is_broken()) write(front);
+    if (is_part(front.rendering)) part_bytes_ += output_.size() - before;
     if (front.is_silent) output_.resize(before);
     front.content = std::monostate();
     if (const size_t bytes = front.permit.bytes(); bytes != 0) {
@@ -97,8 +98,11 @@ void Pipeline::write(Entry& front) {
   }
   if (is_end(front.rendering)) {
     --ends_;
-    count(front.command, gather_.error());
-    return gather_.finish(front.rendering, output_, front.protocol);
+    const std::string error(gather_.error());
+    const size_t before = output_.size();
+    gather_.finish(front.rendering, output_, front.protocol);
+    part_bytes_ += output_.size() - before;
+    return count(front.command, error);
   }
   auto& reply = std::get<node::Reply>(front.content);
   waiting_bytes_ -= bytes_of(reply);
@@ -139,7 +143,8 @@ void Pipeline::write_part(const Entry& front, node::Reply& reply) {
 }
 
 void Pipeline::count(CommandNumber command, std::string_view answer) {
-  const std::optional<uint64_t> duration_us = timer_.on_answer();
+  const std::optional<uint64_t> duration_us =
+      timer_.on_answer(std::max(answer.size(), std::exchange(part_bytes_, 0)));
   if (counts_ != nullptr) (*counts_)[command].add(answer, duration_us);
 }
 
