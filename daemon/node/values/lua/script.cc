@@ -149,9 +149,9 @@ class Run {
       lua_pushinteger(state, number);
       lua_setfield(state, -2, name);
     }
-    lua_pushliteral(state, "7.0.0");
+    lua_pushliteral(state, "7.2.4");
     lua_setfield(state, -2, "REDIS_VERSION");
-    lua_pushinteger(state, 0x070000);
+    lua_pushinteger(state, 0x070204);
     lua_setfield(state, -2, "REDIS_VERSION_NUM");
     lua_setglobal(state, "redis");
   }
