@@ -4,7 +4,7 @@ torc_protobuf(torc_node_proto PROTOS node/base/atomic.proto node/base/copies.pro
                       node/base/transition.proto node/identity/identity.proto node/moves/copy_state.proto node/repair/hints.proto
                LINK torc_membership_proto)
 # Its rooms are three units: the cluster, values, and the rest, which serves requests.
-set(node_libraries torc_input torc_membership torc_placement torc_storage torc_node_proto
+set(node_libraries torc_input torc_membership torc_placement torc_storage torc_rdb torc_node_proto
                    nlohmann_json::nlohmann_json OpenSSL::Crypto PkgConfig::LUA)
 file(GLOB_RECURSE request_sources CONFIGURE_DEPENDS node/*.cc)
 file(GLOB_RECURSE value_sources CONFIGURE_DEPENDS node/values/*.cc)
@@ -18,6 +18,11 @@ torc_part(torc_node values SOURCES ${value_sources} LINK ${node_libraries})
 file(GLOB input_sources CONFIGURE_DEPENDS input/*.cc)
 list(FILTER input_sources EXCLUDE REGEX "/toml_text\\.cc$")
 torc_library(torc_input SOURCES ${input_sources})
+
+# Redis's format of values and files, for the daemon and the tool.
+file(GLOB rdb_sources CONFIGURE_DEPENDS rdb/*.cc)
+torc_library(torc_rdb SOURCES ${rdb_sources} LINK torc_input torc_storage)
+target_link_libraries(torc_rdb PRIVATE PkgConfig::RDB_CODECS)
 
 # The Redis protocol: bytes to typed requests and back, also without I/O.
 file(GLOB_RECURSE resp_sources CONFIGURE_DEPENDS resp/*.cc)
@@ -40,7 +45,7 @@ file(GLOB_RECURSE ctl_sources CONFIGURE_DEPENDS ctl/*.cc)
 file(GLOB line_sources ctl/help.cc ctl/main.cc ctl/offline_commands.cc)
 list(REMOVE_ITEM ctl_sources ${line_sources})
 torc_library(torc_ctl COLD SOURCES ${ctl_sources}
-             LINK torc_input torc_placement torc_password torc_rocks torc_node_proto torc_toml torc_version
+             LINK torc_input torc_placement torc_password torc_rdb torc_rocks torc_node_proto torc_toml torc_version
                   PkgConfig::HIREDIS OpenSSL::SSL Threads::Threads nlohmann_json::nlohmann_json)
 
 # The shell: sockets, threads, clocks and files.
