@@ -1,5 +1,5 @@
 # libFuzzer targets, built with the preset `fuzz` only; scripts/fuzz builds and runs them.
-foreach(library torc_membership torc_membership_proto torc_node torc_node_values torc_node_requests torc_node_proto torc_resp torc_storage)
+foreach(library torc_membership torc_membership_proto torc_node torc_node_values torc_node_requests torc_node_proto torc_rdb torc_resp torc_storage)
   target_compile_options(${library} PRIVATE -fsanitize=fuzzer-no-link)
 endforeach()
 
@@ -17,6 +17,7 @@ torc_fuzz(datagram_fuzz torc_node)
 torc_fuzz(stream_fuzz torc_node)
 torc_fuzz(script_fuzz torc_node)
 torc_fuzz(collection_fuzz torc_node)
+torc_fuzz(rdb_fuzz torc_node)
 
 add_executable(fuzz_seeds fuzz_seeds.cc)
 target_link_libraries(fuzz_seeds PRIVATE torc_flags torc_node)

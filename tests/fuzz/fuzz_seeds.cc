@@ -1,5 +1,5 @@
-// Writes the first inputs of the peer protocol's fuzz targets: fuzz_seeds datagram|stream DIR. They
-// are made by the code itself, so that they follow the messages as these change.
+// Writes the first inputs of some fuzz targets: fuzz_seeds datagram|stream|rdb DIR. They are made
+// by the code itself, so that they follow the messages as these change.
 #include <array>
 #include <filesystem>
 #include <fstream>
@@ -10,6 +10,7 @@
 
 #include "membership/rumor.h"
 #include "tests/daemon/node/node_harness.h"
+#include "tests/daemon/rdb/samples.h"
 #include "tests/fuzz/fuzz_input.h"
 #include "tests/fuzz/gossip_cast.h"
 
@@ -147,12 +148,23 @@ void write_streams(const std::filesystem::path& directory) {
   save(directory, "story", story);
 }
 
+void write_rdb_values(const std::filesystem::path& directory) {
+  for (size_t i = 0; const std::string& value : rdb::sample_values()) {
+    std::string file(rdb::kFileHead);
+    file += value.front();
+    rdb::append_string(file, "key");
+    file += value.substr(1) + '\xff' + std::string(8, '\0');
+    save(directory, "file-" + std::to_string(++i), file);
+    save(directory, "value-" + std::to_string(i), '\x0e' + value);
+  }
+}
+
 }  // namespace
 }  // namespace torc::fuzz
 
 int main(int argc, char** argv) {
   if (argc != 3) {
-    std::fprintf(stderr, "usage: fuzz_seeds datagram|stream DIR\n");
+    std::fprintf(stderr, "usage: fuzz_seeds datagram|stream|rdb DIR\n");
     return 2;
   }
   const std::string_view target = argv[1];
@@ -161,6 +173,8 @@ int main(int argc, char** argv) {
     torc::fuzz::write_datagrams(argv[2]);
   } else if (target == "stream") {
     torc::fuzz::write_streams(argv[2]);
+  } else if (target == "rdb") {
+    torc::fuzz::write_rdb_values(argv[2]);
   } else {
     std::fprintf(stderr, "fuzz_seeds: no target '%s'\n", argv[1]);
     return 2;

@@ -21,11 +21,11 @@ bool is_in_scripts_of_redis(std::string_view command) {
   // Those without the flag "noscript" in its answer to COMMAND.
   // clang-format off
   constexpr auto kNames = std::to_array<std::string_view>({
-      "ASKING", "CLUSTER", "COMMAND", "DBSIZE", "DUMP", "FLUSHALL", "FLUSHDB", "GEOADD", "GEODIST",
+      "ASKING", "CLUSTER", "COMMAND", "DBSIZE", "FLUSHALL", "FLUSHDB", "GEOADD", "GEODIST",
       "GEOHASH", "GEOPOS", "GEORADIUS", "GEORADIUSBYMEMBER", "GEORADIUSBYMEMBER_RO", "GEORADIUS_RO",
       "GEOSEARCH", "GEOSEARCHSTORE", "INFO", "KEYS", "LASTSAVE", "LCS", "LOLWUT", "MIGRATE",
-      "OBJECT", "PFDEBUG", "PFSELFTEST", "PUBSUB", "RANDOMKEY", "READONLY", "READWRITE", "RESTORE",
-      "RESTORE-ASKING", "SCAN", "SLOWLOG", "SWAPDB"});
+      "OBJECT", "PFDEBUG", "PFSELFTEST", "PUBSUB", "RANDOMKEY", "READONLY", "READWRITE",
+      "SCAN", "SLOWLOG", "SWAPDB"});
   // clang-format on
   return std::ranges::any_of(
       kNames, [command](std::string_view name) { return equals_word(command, name); });

@@ -114,7 +114,7 @@ void request_read(const Command& command, const Arguments& arguments, std::strin
 // Only the Node has those of a large collection.
 bool may_need_pages(const Command& command) {
   if (command.group == "keyspace")
-    return command.name.starts_with("SORT") || command.name == "MEMORY";
+    return command.name.starts_with("SORT") || command.name == "MEMORY" || command.name == "DUMP";
   return command.group != "string" && command.group != "bitmap" && command.group != "hyperloglog";
 }
 

@@ -13,6 +13,7 @@ EXEMPT = {
     "ACL", "AUTH", "CLIENT", "ECHO", "HELLO", "PING", "QUIT", "RESET", "SELECT",
     "CLUSTER", "READONLY", "READWRITE", "ROLE", "SENTINEL",
     "COMMAND", "CONFIG", "DBSIZE", "FLUSHALL", "FLUSHDB", "INFO", "MEMORY", "MOVE", "SLOWLOG", "TIME",
+    "DUMP", "RESTORE", "RESTORE-ASKING",  # each server has payloads of its own; rdb_test exchanges them
     "PSUBSCRIBE", "PUBLISH", "PUBSUB", "PUNSUBSCRIBE", "SPUBLISH", "SSUBSCRIBE", "SUBSCRIBE", "SUNSUBSCRIBE", "UNSUBSCRIBE",
 }
 MANUAL = Path(__file__).resolve().parents[3] / "docs" / "COMMANDS.md"

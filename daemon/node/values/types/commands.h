@@ -33,6 +33,10 @@ void bitpos(Call& call);
 void getbit(Call& call);
 void setbit(Call& call);
 
+// dump_commands.cc
+void dump(Call& call);
+void restore(Call& call);
+
 // hyperloglog_commands.cc
 void pfadd(Call& call);
 void pfcount(Call& call);

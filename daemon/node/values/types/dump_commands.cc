@@ -1,0 +1,259 @@
+// DUMP and RESTORE: a value of any type in Redis's own format (daemon/rdb).
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "daemon/node/values/expiry.h"
+#include "daemon/node/values/types/commands.h"
+#include "daemon/node/values/types/dictionary.h"
+#include "daemon/node/values/types/list.h"
+#include "daemon/node/values/types/sorted_set.h"
+#include "daemon/node/values/types/stream.h"
+#include "daemon/rdb/value_reader.h"
+#include "daemon/rdb/writer.h"
+
+namespace torc::node::commands {
+namespace {
+
+void dump_stream(Call& call, std::string& out, uint16_t& version) {
+  Stream stream(call, 1);
+  call.expect_listing(0, StoredCollection::stored_bytes(call, 1));
+  rdb::StreamWriter writer;
+  writer.on_head(stream.head);
+  const std::vector<StreamEntry> entries = stream.entries_in({0, stream.head.length});
+  for (const auto& [name, group] : stream.groups()) {
+    writer.on_group(name, group);
+    for (const auto& [consumer, seen_ms] : stream.consumers(name))
+      writer.on_consumer(name, consumer, seen_ms);
+    for (const auto& [id, pending] : stream.pending_in({name}, stream.pending_ranks({name})))
+      writer.on_pending(name, id, pending);
+  }
+  if (call.is_void()) return;
+  for (const StreamEntry& entry : entries) {
+    const std::optional<Elements> fields = storage::decode_collection(entry.fields);
+    if (!fields) return call.fail(kDamagedCollection);
+    writer.on_entry(entry.id, *fields);
+  }
+  version = writer.append_to(out);
+}
+
+void dump_collection(Call& call, ValueType type, std::string& out) {
+  const auto begin = [&](StoredCollection& collection) {
+    collection.expect_reply(collection.all());
+    rdb::append_length(out, collection.size());
+    return collection.all();
+  };
+  const auto add = [&](const rdb::Element& element) { rdb::append_element(out, type, element); };
+  if (type == ValueType::kList) {
+    List list(call, 1);
+    list.for_each(begin(list), [&](std::string_view value) { add({.value = value}); });
+  } else if (type == kSortedSet) {
+    SortedSet set(call, 1);
+    set.for_each(begin(set),
+                 [&](const ScoredMember& one) { add({.name = one.name, .score = one.score}); });
+  } else {
+    Dictionary names(call, 1, type);
+    begin(names);
+    names.for_each([&](std::string_view name, std::string_view value) { add({name, value}); });
+  }
+}
+
+// Makes the value of a payload. A few bytes of one can stand for many, so it counts what they
+// become, as memory and as work.
+class Restorer final : public storage::StreamVisitor {
+ public:
+  explicit Restorer(Call& call) : call_(call) {}
+
+  void store(const rdb::Payload& payload) {
+    rdb::Input input(payload.value, [this](size_t bytes) { return grow(unpacked_bytes_, bytes); });
+    input.version = payload.version;
+    const auto code = input.fixed<rdb::Code>();
+    type_ = rdb::type_of(code, payload.version).value_or(type_);
+    const std::string flaw =
+        rdb::read_value(input, code, [this](const rdb::Element& one) { add(one); }, *this);
+    if (input.failed()) return reject(input.error());
+    if (!flaw.empty()) return call_.fail("ERR " + flaw);
+    if (input.offset() != payload.value.size()) return reject("more follows the value");
+    if (parts_.empty()) return reject("the collection is empty");
+    if (!call_.spend(work_to_sort(count_))) return;
+    const std::string flat = parts_.take();
+    Elements parts = *storage::decode_collection(flat);
+    if (type_ == ValueType::kString) return call_.put(1, {std::string(parts.front())});
+    type_ == ValueType::kStream ? store_stream(parts) : store_collection(std::move(parts));
+  }
+
+  void on_group(std::string_view name, const StreamGroup& group) override {
+    check_size("the name of a group", name.size(), Stream::kNameBytesMax);
+    add_pair(storage::stream_keys::groups().append(name), storage::stream_value(group));
+  }
+  void on_consumer(std::string_view group, std::string_view name, uint64_t seen_ms) override {
+    check_size("the name of a consumer", name.size(), Stream::kNameBytesMax);
+    add_pair(storage::stream_keys::consumers(group).append(name), storage::stream_value(seen_ms));
+  }
+  void on_pending(std::string_view group, StreamId id, const PendingEntry& pending) override {
+    namespace keys = storage::stream_keys;
+    add_pair(keys::with_id(keys::pending(group), id), pending.encode());
+    add_pair(keys::with_id(keys::owned(group, pending.consumer), id), {});
+  }
+  void on_entry(StreamId id, const Elements& fields) override {
+    CollectionWriter list;
+    list.add(fields);
+    const std::string value = list.take();
+    check_size("an element", value.size(), storage::kElementBytesMax);
+    add_pair(storage::stream_keys::entry(id), value);
+  }
+  void on_head(const storage::StreamHead& head) override {
+    add_pair(storage::stream_keys::head(), storage::stream_value(head));
+  }
+  Status end_batch() override { return {}; }
+
+ private:
+  static constexpr const char* kNameTwice = "a name occurs twice";
+
+  void reject(const std::string& why) { call_.fail("ERR Bad data format: " + why); }
+
+  void check_size(const char* what, size_t bytes, size_t bytes_max) {
+    if (bytes <= bytes_max) return;
+    call_.fail(std::string("TOOBIG ") + what + " has " + std::to_string(bytes) +
+               " bytes, at most " + std::to_string(bytes_max));
+  }
+
+  bool grow(size_t& total, size_t bytes) {
+    constexpr size_t kUnpackedBytesMax = 64 << 20;
+    constexpr uint64_t kWorkPerString = 8;
+    total += bytes;
+    if (total > kUnpackedBytesMax) call_.fail("TOOBIG the payload unpacks to more than 64 MiB");
+    call_.limit_work();
+    return call_.spend(kWorkPerString + bytes / 4);
+  }
+
+  bool has_room(size_t bytes) { return call_.may_hold(++count_) && grow(made_bytes_, bytes); }
+
+  void add_pair(std::string_view first, std::string_view second) {
+    if (!has_room(first.size() + second.size())) return;
+    parts_.add(first);
+    parts_.add(second);
+  }
+
+  void add(const rdb::Element& element) {
+    const auto& [name, value, score, has_lifetime] = element;
+    if (has_lifetime)
+      call_.fail("ERR torc cannot store the lifetime of the field '" + escaped(name, 64) + "'");
+    check_size("a field or member", name.size(), storage::kNameBytesMax);
+    if (type_ == ValueType::kString) {
+      check_size("the value", value.size(), kValueBytesMax);
+    } else {
+      check_size("an element", name.size() + value.size(), storage::kElementBytesMax);
+    }
+    if (type_ == ValueType::kHash) return add_pair(name, value);
+    if (!has_room(name.size() + value.size())) return;
+    if (type_ == kSortedSet) return parts_.add(score + 0.0, name);  // -0 becomes 0
+    parts_.add(type_ == ValueType::kSet ? name : value);
+  }
+
+  void store_collection(Elements parts) {
+    if (type_ == ValueType::kList) return call_.store(1, type_, parts);
+    Elements names;
+    for (size_t i = 0; i < parts.size(); i += type_ == ValueType::kHash ? 2 : 1)
+      names.push_back(parts[i].substr(type_ == kSortedSet ? sizeof(double) : 0));
+    std::ranges::sort(names, storage::precedes_in_set);
+    if (std::ranges::adjacent_find(names) != names.end()) return reject(kNameTwice);
+    if (type_ == kSortedSet) {
+      std::ranges::sort(parts, [](std::string_view a, std::string_view b) {
+        return *ScoredMember::of(a) < *ScoredMember::of(b);
+      });
+    }
+    call_.store(1, type_, type_ == ValueType::kSet ? names : parts);
+  }
+
+  void store_stream(const Elements& parts) {
+    using storage::tree::Entry;
+    std::vector<Entry> entries;
+    entries.reserve(parts.size() / 2);
+    for (size_t i = 0; i < parts.size(); i += 2) entries.push_back({parts[i], parts[i + 1]});
+    std::ranges::sort(entries, {}, &Entry::key);
+    if (std::ranges::adjacent_find(entries, {}, &Entry::key) != entries.end())
+      return reject(kNameTwice);
+    call_.put(1, {storage::tree::fresh_root(entries, call_.keyspace.limits), 0, type_});
+    call_.key(1).new_entries = entries.size();
+  }
+
+  Call& call_;
+  ValueType type_ = ValueType::kString;
+  CollectionWriter parts_;  // as in a flat value, but in any order; of a stream keys and values
+  size_t count_ = 0;
+  size_t unpacked_bytes_ = 0;
+  size_t made_bytes_ = 0;
+};
+
+struct RestoreOptions {
+  bool replaces = false;
+  bool is_absolute = false;
+};
+
+// IDLETIME and FREQ serve eviction, so they are only checked.
+RestoreOptions restore_options(Call& call) {
+  constexpr const char* kBadFrequency = "ERR Invalid FREQ value, must be >= 0 and <= 255";
+  RestoreOptions options;
+  bool has_idle_time = false;
+  bool has_frequency = false;
+  for (size_t i = 4; i < call.size(); ++i) {
+    if (call.is(i, "REPLACE")) {
+      options.replaces = true;
+    } else if (call.is(i, "ABSTTL")) {
+      options.is_absolute = true;
+    } else if (call.is_option(i, "IDLETIME") && !has_frequency) {
+      has_idle_time = true;
+      if (call.integer(++i) < 0) call.fail("ERR Invalid IDLETIME value, must be >= 0");
+    } else if (call.is_option(i, "FREQ") && !has_idle_time) {
+      has_frequency = true;
+      if (!std::in_range<uint8_t>(call.integer(++i))) call.fail(kBadFrequency);
+    } else {
+      call.fail(kSyntaxError);
+    }
+  }
+  return options;
+}
+
+}  // namespace
+
+void dump(Call& call) {
+  call.reveal();
+  if (!call.exists(1)) return call.reply.null();
+  const ValueType type = call.key(1).state.type;
+  std::string payload(1, rdb::code_of(type));
+  uint16_t version = rdb::kPlainVersion;
+  if (type == ValueType::kStream) {
+    dump_stream(call, payload, version);
+  } else if (storage::is_collection(type)) {
+    dump_collection(call, type, payload);
+  } else if (const auto value = call.value(1, ValueType::kString);
+             call.spend(value.size() / kBytesPerWork)) {
+    rdb::append_string(payload, value);
+  }
+  if (call.is_void()) return;
+  rdb::seal_payload(payload, version);
+  call.show(payload);
+}
+
+void restore(Call& call) {
+  const RestoreOptions options = restore_options(call);
+  if (!options.replaces && call.exists(1)) call.fail("BUSYKEY Target key name already exists.");
+  const int64_t ms = call.integer(2);
+  if (ms < 0) call.fail("ERR Invalid TTL value, must be >= 0");
+  if (ms > kExpiryMsMax && !options.is_absolute)
+    call.fail("ERR invalid expire time in 'restore' command");
+  if (!call.spend(call[3].size() / kBytesPerWork)) return;
+  const std::optional<rdb::Payload> payload = rdb::open_payload(call[3]);
+  if (!payload) return call.fail("ERR DUMP payload version or checksum are wrong");
+  Restorer(call).store(*payload);
+  if (call.is_void()) return;
+  Expiry expiry;
+  if (ms > 0) (options.is_absolute ? expiry.at_ms : expiry.in_ms) = ms;
+  call.key(1).state.expires_at_ms = 0;
+  set_expiry(call.key(1), expiry, call.keyspace);
+  call.reply.simple("OK");
+}
+
+}  // namespace torc::node::commands
