@@ -26,11 +26,6 @@ constexpr std::string_view kEscapedBytes = "\n\r\t\b\a";
 
 // What to do with a file that holds no commands, by its first line. Empty for other files.
 std::string advice_for_file(std::string_view start) {
-  if (start.starts_with("REDIS0") || start.starts_with("VALKEY0")) {
-    return "this is an RDB file, which only a Redis reads. Start one on a copy of it (redis-server "
-           "--bind 127.0.0.1 --port 6390 --dir FOLDER --dbfilename FILE), then: torc -c "
-           "redis://127.0.0.1:6390 export >dump; torc import dump";
-  }
   if (start.starts_with("\x1f\x8b")) return "this is compressed: zcat FILE | torc import";
   if (start.starts_with("\xff\xfe") || start.starts_with("\xfe\xff")) {
     return "this is UTF-16: iconv -f UTF-16 -t UTF-8 FILE | torc import";

@@ -66,8 +66,9 @@ Outcome put(Client& client, const std::string& key, const std::string& value,
 Outcome del(Client& client, const std::string& key, bool json);
 
 // transfer_commands.cc: all keys of a Keyspace as commands on standard output, which `import` and
-// `redis-cli --pipe` read. It fails if it leaves out keys that it was not told to.
-Outcome export_keys(Client& client, bool strings_only);
+// `redis-cli --pipe` read. It fails if it leaves out keys that it was not told to. With the name
+// of an `rdb_file` they go there.
+Outcome export_keys(Client& client, bool strings_only, const std::string& rdb_file);
 // Likewise those of one store, as visit_store() finds them.
 Outcome salvage_keys(const std::string& dir, bool ignores_lead);
 

@@ -338,14 +338,15 @@ Outcome find_source(ImportArguments& given) {
 }
 
 void add_import_command(const AddCommand& command, ImportArguments& given) {
-  CLI::App* sub =
-      command("import", "store keys from a running Redis, from `export`, or from lines of commands",
-              [&given](Client& client) {
-                return given.copy.source.empty() ? import_keys(client, given.options)
-                                                 : copy_keys(client, given.copy);
-              });
-  CLI::Option* file = sub->add_option("FILE", given.options.file, "the commands [standard input]")
-                          ->type_name("PATH");
+  CLI::App* sub = command(
+      "import", "store keys from a running Redis, an RDB file, `export`, or lines of commands",
+      [&given](Client& client) {
+        return given.copy.source.empty() ? import_keys(client, given.options)
+                                         : copy_keys(client, given.copy);
+      });
+  CLI::Option* file =
+      sub->add_option("FILE", given.options.file, "the RDB file or the commands [standard input]")
+          ->type_name("PATH");
   sub->add_flag("--skip-refused", given.options.skips_refused,
                 "name each key that is refused, and go on");
   CLI::Option* from = sub->add_option(
@@ -509,9 +510,12 @@ int main(int argc, char** argv) {
       ->required();
 
   bool strings_only = false;
+  std::string rdb_file;
   CLI::App* export_command = command(
       "export", "print all keys, also of a Redis, as commands for `import` or `redis-cli --pipe`",
-      [&](Client& client) { return export_keys(client, strings_only); });
+      [&](Client& client) { return export_keys(client, strings_only, rdb_file); });
+  export_command->add_option("--rdb", rdb_file, "write an RDB file, which Redis and Valkey load")
+      ->type_name("FILE");
   export_command->add_option("--db", credentials.database, "export only this database [all]")
       ->type_name("N")
       ->check(at_least(0));

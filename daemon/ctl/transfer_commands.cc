@@ -11,6 +11,7 @@
 #include "daemon/ctl/files.h"
 #include "daemon/ctl/transfer/dump_writer.h"
 #include "daemon/ctl/transfer/keyspace.h"
+#include "daemon/ctl/transfer/rdb_export.h"
 
 namespace torc::ctl {
 namespace {
@@ -18,13 +19,22 @@ namespace {
 // Prints a dump, counts its keys, and names those that it lacks.
 struct Exported {
   DumpWriter dump{};
+  std::optional<RdbExport> rdb{};  // takes its place
   size_t keys = 0;
   size_t scripts = 0;
   size_t flawed = 0;  // keys that the dump lacks
   bool has_unreadable_keys = false;
 
-  Outcome add(const KeyPiece& piece) {
-    dump.add(piece);
+  Outcome add(KeyPiece piece) {
+    if (rdb && piece.type == "causal") {
+      piece.is_abandoned = true;
+      piece.flaw = "Redis has no causal keys";
+    }
+    if (!rdb) {
+      dump.add(piece);
+    } else if (piece.type != "script") {
+      if (Outcome added = rdb->add(piece); !added) return added;
+    }
     if (piece.is_last && !piece.is_abandoned) ++(piece.type == "script" ? scripts : keys);
     if (!piece.flaw.empty()) {
       print(key_text(piece.key, piece.database) + " is not exported: " + piece.flaw + "\n", stderr);
@@ -35,8 +45,10 @@ struct Exported {
   }
 
   std::string summary() const {
-    return "exported " + std::to_string(keys) + " keys" +
-           (scripts > 0 ? " and " + counted(scripts, "script") : "") + "\n";
+    const std::string text = "exported " + std::to_string(keys) + " keys";
+    if (scripts == 0) return text + "\n";
+    return text + (rdb ? "; an RDB file cannot hold the " : " and ") + counted(scripts, "script") +
+           "\n";
   }
 };
 
@@ -64,12 +76,15 @@ Outcome report_omissions(const Keyspace& keyspace, const Exported& done) {
 
 }  // namespace
 
-Outcome export_keys(Client& client, bool strings_only) {
+Outcome export_keys(Client& client, bool strings_only, const std::string& rdb_file) {
   Exported done;
   auto keyspace = Keyspace::open(client, client.credentials().database, strings_only);
-  Outcome read =
-      keyspace ? keyspace->read_all([&done](const KeyPiece& piece) { return done.add(piece); })
-               : std::unexpected(keyspace.error());
+  Outcome read = keyspace ? Outcome() : std::unexpected(keyspace.error());
+  if (read && !rdb_file.empty())
+    read = done.rdb.emplace().open(rdb_file == "-" ? "/dev/stdout" : rdb_file);
+  if (read)
+    read = keyspace->read_all([&done](KeyPiece piece) { return done.add(std::move(piece)); });
+  if (read && done.rdb) read = done.rdb->finish();
   done.dump.finish();
   if (read) read = flush_output();
   if (!read) {
@@ -85,7 +100,7 @@ Outcome salvage_keys(const std::string& dir, bool ignores_lead) {
   if (!store) return std::unexpected(store.error());
   const uint64_t lead_ms = ignores_lead ? 0 : estimate_lead_ms(**store);
   Exported done;
-  const KeySink sink = [&done](const KeyPiece& piece) { return done.add(piece); };
+  const KeySink sink = [&done](KeyPiece piece) { return done.add(std::move(piece)); };
   const auto gaps = visit_store(**store, dir, lead_ms,
                                 [&sink](const BackupKey& key) { return give_stored(key, sink); });
   done.dump.finish();

@@ -13,32 +13,14 @@
 namespace torc::ctl {
 namespace {
 
-class StoredStream final : public storage::StreamVisitor {
+class StoredStream final : public VisitedStream {
  public:
   StoredStream(std::string_view key, PieceCutter& cutter, std::function<Status(Outcome)> end_batch)
-      : builder_(std::string(key), cutter), end_batch_(std::move(end_batch)) {}
+      : VisitedStream(key, cutter), end_batch_(std::move(end_batch)) {}
 
-  void on_group(std::string_view name, const storage::StreamGroup& group) override {
-    builder_.add_group(std::string(name), {group.last_id.text(), group.entries_read});
-  }
-  void on_consumer(std::string_view group, std::string_view name, uint64_t seen_ms) override {
-    builder_.add_consumer(std::string(group), std::string(name), seen_ms);
-  }
-  void on_pending(std::string_view group, storage::StreamId id,
-                  const storage::PendingEntry& pending) override {
-    builder_.add_delivery(std::string(group), {id.text(), std::string(pending.consumer),
-                                               pending.delivered_ms, pending.deliveries});
-  }
-  void on_entry(storage::StreamId id, const WordViews& fields) override {
-    builder_.add_entry(id.text(), Words(fields.begin(), fields.end()));
-  }
-  void on_head(const storage::StreamHead& head) override {
-    builder_.finish({head.last_id.text(), head.entries_added, head.max_deleted_id.text()});
-  }
-  Status end_batch() override { return end_batch_(builder_.outcome()); }
+  Status end_batch() override { return end_batch_(outcome()); }
 
  private:
-  StreamBuilder builder_;
   const std::function<Status(Outcome)> end_batch_;
 };
 

@@ -7,6 +7,7 @@
 #include "daemon/ctl/transfer/dump_reader.h"
 #include "daemon/ctl/transfer/import_tally.h"
 #include "daemon/ctl/transfer/key_writer.h"
+#include "daemon/ctl/transfer/rdb_import.h"
 
 namespace torc::ctl {
 
@@ -16,7 +17,8 @@ Outcome import_keys(Client& client, const ImportOptions& options) {
   const std::string name = options.file == "-" ? "standard input" : options.file;
   ImportTally tally(options.skips_refused ? "skipped" : "");
   KeyWriter writer(client, tally.report());
-  Outcome read = read_dump(file->get(), client.database(),
+  const auto read_keys = is_rdb_file(file->get()) ? read_rdb_file : read_dump;
+  Outcome read = read_keys(file->get(), client.database(),
                            [&writer](KeyPiece piece) { return writer.add(std::move(piece)); });
   if (Outcome sent = writer.flush(); !sent) read = std::move(sent);
   if (read || tally.stored() > 0) print("imported " + tally.stored_text() + "\n", stderr);

@@ -13,16 +13,16 @@ std::string count_text(uint64_t count) {
   return std::to_string(std::min<uint64_t>(count, INT64_MAX));
 }
 
-std::pair<uint64_t, uint64_t> parts_of_id(std::string_view id) {
-  const uint64_t ms = input::take_number<uint64_t>(id).value_or(0);
-  return {ms, input::take_number<uint64_t>(id, "-").value_or(0)};
-}
-
 }  // namespace
+
+storage::StreamId stream_id_in(std::string_view text) {
+  const uint64_t ms = input::take_number<uint64_t>(text).value_or(0);
+  return {ms, input::take_number<uint64_t>(text, "-").value_or(0)};
+}
 
 std::vector<Words> commands_to_mark(const std::string& key, const StreamMarks& marks) {
   // One XSETID does not take a last id below the deleted one, but a second one does.
-  const bool is_below = parts_of_id(marks.last_id) < parts_of_id(marks.max_deleted_id);
+  const bool is_below = stream_id_in(marks.last_id) < stream_id_in(marks.max_deleted_id);
   std::vector<Words> commands = {{"XSETID", key, is_below ? marks.max_deleted_id : marks.last_id,
                                   "ENTRIESADDED", count_text(marks.entries_added), "MAXDELETEDID",
                                   marks.max_deleted_id}};

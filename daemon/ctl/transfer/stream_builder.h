@@ -7,15 +7,18 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "daemon/ctl/transfer/key_piece.h"
+#include "storage/stream.h"
 
 namespace torc::ctl {
 
 // The id that no entry has.
 constexpr const char* kNoStreamId = "0-0";
+storage::StreamId stream_id_in(std::string_view text);
 
 struct StreamMarks {
   std::string last_id = kNoStreamId;
@@ -83,6 +86,36 @@ class StreamBuilder {
   std::optional<std::string> placeholder_of_;  // a group
   bool exists_ = false;
   Outcome outcome_;
+};
+
+// Builds the stream that it visits.
+class VisitedStream : public storage::StreamVisitor {
+ public:
+  VisitedStream(std::string_view key, PieceCutter& cutter) : builder_(std::string(key), cutter) {}
+
+  void on_group(std::string_view name, const storage::StreamGroup& group) override {
+    builder_.add_group(std::string(name), {group.last_id.text(), group.entries_read});
+  }
+  void on_consumer(std::string_view group, std::string_view name, uint64_t seen_ms) override {
+    builder_.add_consumer(std::string(group), std::string(name), seen_ms);
+  }
+  void on_pending(std::string_view group, storage::StreamId id,
+                  const storage::PendingEntry& pending) override {
+    builder_.add_delivery(std::string(group), {id.text(), std::string(pending.consumer),
+                                               pending.delivered_ms, pending.deliveries});
+  }
+  void on_entry(storage::StreamId id, const WordViews& fields) override {
+    builder_.add_entry(id.text(), Words(fields.begin(), fields.end()));
+  }
+  void on_head(const storage::StreamHead& head) override {
+    builder_.finish({head.last_id.text(), head.entries_added, head.max_deleted_id.text()});
+  }
+  Status end_batch() override { return {}; }
+
+  const Outcome& outcome() const { return builder_.outcome(); }
+
+ private:
+  StreamBuilder builder_;
 };
 
 }  // namespace torc::ctl

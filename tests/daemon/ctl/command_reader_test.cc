@@ -55,7 +55,6 @@ TEST_CASE("command reader: after a broken array no value is taken for a command"
 }
 
 TEST_CASE("command reader: files of other kinds are named") {
-  CHECK(read_all("REDIS0011\xfa").back().contains("RDB file"));
   CHECK(read_all("\x1f\x8b\x08").back().contains("zcat"));
   CHECK(read_all("\xff\xfeS").back().contains("UTF-16"));
 }

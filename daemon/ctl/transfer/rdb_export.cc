@@ -1,0 +1,136 @@
+#include "daemon/ctl/transfer/rdb_export.h"
+
+#include <fcntl.h>
+#include <xxhash.h>
+
+#include <cerrno>
+#include <cstdlib>
+#include <cstring>
+
+#include "daemon/ctl/transfer/stream_builder.h"
+#include "daemon/input/number.h"
+#include "storage/collection.h"
+
+namespace torc::ctl {
+namespace {
+
+std::pair<uint64_t, uint64_t> fingerprint_of(std::string_view name, uint64_t seed = 0) {
+  const XXH128_hash_t hash = XXH3_128bits_withSeed(name.data(), name.size(), seed);
+  return {hash.high64, hash.low64};
+}
+
+}  // namespace
+
+Outcome RdbExport::open(const std::string& name) {
+  name_ = name;
+  const int descriptor = ::open(name.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+  if (descriptor >= 0) file_.reset(::fdopen(descriptor, "wb"));
+  return file_ ? write_unchecked(rdb::kFileHead) : failure();
+}
+
+Outcome RdbExport::add(const KeyPiece& piece) {
+  if (piece.is_first) value_ = {};
+  if (piece.is_abandoned) return {};
+  const rdb::ValueType type = *storage::type_named(piece.type);
+  value_.expires_at_ms = piece.expires_at_ms;
+  for (const Words& command : piece.commands)
+    type == rdb::ValueType::kStream ? add_to_stream(command) : add_elements(type, command);
+  return piece.is_last ? write_key(piece, type) : Outcome();
+}
+
+void RdbExport::add_elements(rdb::ValueType type, const Words& command) {
+  using enum rdb::ValueType;
+  if (type == kString) {
+    if (command.size() > 3) value_.expires_at_ms = input::to_number<long long>(command.back());
+    return rdb::append_string(value_.elements, command[2]);
+  }
+  const size_t stride = type == kHash || type == kSortedSet ? 2 : 1;
+  for (size_t i = 2; i < command.size(); i += stride) {
+    rdb::Element element{command[i], command[i + stride - 1]};
+    if (type == kSortedSet)
+      element = {.name = command[i + 1], .score = std::strtod(command[i].c_str(), nullptr)};
+    if (type != kList && !value_.names.insert(fingerprint_of(element.name)).second) continue;
+    rdb::append_element(value_.elements, type, element);
+    ++value_.count;
+  }
+}
+
+// The commands are those of a StreamBuilder. Its placeholders are left out.
+void RdbExport::add_to_stream(const Words& command) {
+  const auto id = [&](size_t i) { return stream_id_in(command[i]); };
+  const auto number = [&](size_t i) { return input::to_number<int64_t>(command[i]).value_or(0); };
+  const std::string& name = command.front();
+  if (name == "XADD" && command[2] != "MAXLEN") {
+    value_.stream.on_entry(id(2), WordViews(command.begin() + 3, command.end()));
+  } else if (name == "XSETID") {
+    if (command.size() > 3)
+      value_.head = {.entries_added = static_cast<uint64_t>(number(4)), .max_deleted_id = id(6)};
+    value_.head.last_id = id(2);
+    value_.stream.on_head(value_.head);
+  } else if (name == "XGROUP" && command[1] == "SETID") {
+    value_.stream.on_group(command[3], {id(4), number(6)});
+  } else if (name == "XCLAIM") {
+    const auto at_ms = static_cast<uint64_t>(number(kClaimTimePosition));
+    if (command.size() == kClaimTimePosition + 1)
+      return value_.stream.on_consumer(command[2], command[3], at_ms);
+    const auto count = static_cast<uint64_t>(number(kClaimTimePosition + 2));
+    value_.stream.on_pending(command[2], id(5), {at_ms, count, command[3]});
+  }
+}
+
+Outcome RdbExport::write_key(const KeyPiece& last, rdb::ValueType type) {
+  const bool is_counted = type != rdb::ValueType::kString && type != rdb::ValueType::kStream;
+  if (is_counted && value_.count == 0) return {};
+  if (!keys_.insert(fingerprint_of(last.key, last.database)).second) return {};
+  std::string head;
+  if (std::exchange(database_, last.database) != last.database) {
+    storage::append_fixed(head, rdb::Opcode::kDatabase);
+    rdb::append_length(head, last.database);
+  }
+  if (value_.expires_at_ms) {
+    storage::append_fixed(head, rdb::Opcode::kExpiry);
+    storage::append_fixed(head, *value_.expires_at_ms);
+  }
+  head += rdb::code_of(type);
+  rdb::append_string(head, last.key);
+  if (is_counted) rdb::append_length(head, value_.count);
+  if (type == rdb::ValueType::kStream &&
+      value_.stream.append_to(value_.elements) == rdb::kFirstValkeyVersion) {
+    needs_valkey_ = true;
+    print("only Valkey 9 loads the file: a Redis may misread a value of " +
+              key_text(last.key, last.database) + "\n",
+          stderr);
+  }
+  return write(head).and_then([this] { return write(value_.elements); });
+}
+
+Outcome RdbExport::finish() {
+  std::string end;
+  storage::append_fixed(end, rdb::Opcode::kEnd);
+  storage::append_fixed(end, rdb::checksum_of(end, needs_valkey_ ? valkey_checksum_ : checksum_));
+  // The end comes last, so that no server takes the file with the wrong head.
+  if (needs_valkey_ &&
+      (std::fseek(file_.get(), 0, SEEK_SET) != 0 || !write_unchecked(rdb::kValkeyFileHead) ||
+       std::fseek(file_.get(), 0, SEEK_END) != 0)) {
+    return failure();
+  }
+  if (Outcome written = write_unchecked(end); !written) return written;
+  return std::fclose(file_.release()) == 0 ? Outcome() : failure();
+}
+
+Outcome RdbExport::write(std::string_view bytes) {
+  checksum_ = rdb::checksum_of(bytes, checksum_);
+  valkey_checksum_ = rdb::checksum_of(bytes, valkey_checksum_);
+  return write_unchecked(bytes);
+}
+
+Outcome RdbExport::write_unchecked(std::string_view bytes) {
+  const bool is_written = std::fwrite(bytes.data(), 1, bytes.size(), file_.get()) == bytes.size();
+  return is_written ? Outcome() : failure();
+}
+
+Outcome RdbExport::failure() const {
+  return std::unexpected(name_ + ": " + std::strerror(errno));
+}
+
+}  // namespace torc::ctl
