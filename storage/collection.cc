@@ -215,11 +215,24 @@ std::optional<ScoredMember> ScoredMember::of(std::string_view element) {
 }
 
 std::string score_text(double score) {
-  std::array<char, 32> text{};
-  char* const end =
-      std::to_chars(text.data(), text.data() + text.size(), score, std::chars_format::general, 17)
-          .ptr;
-  return {text.data(), end};
+  std::array<char, 32> buffer{};
+  const auto text_of = [&](auto... number) {
+    return std::string(buffer.data(), std::to_chars(buffer.begin(), buffer.end(), number...).ptr);
+  };
+  if (!std::isfinite(score) || score == 0) return text_of(score);
+  if (std::fabs(score) <= 0x1p62 && score == std::trunc(score))
+    return text_of(static_cast<int64_t>(score));
+  std::string text = text_of(score, std::chars_format::scientific);
+  const size_t mark = text.find('e');
+  const int exponent = std::stoi(text.substr(mark + 1));
+  text.resize(mark);
+  // The power of ten of the last digit.
+  const int last = exponent - static_cast<int>(text.contains('.') ? mark - text.find('.') - 1 : 0);
+  if (last < 0 && (last > -7 || std::abs(exponent) < 4))
+    return text_of(score, std::chars_format::fixed);
+  if (last < 0 || last > 7) return text + (exponent < 0 ? "e" : "e+") + std::to_string(exponent);
+  std::erase(text, '.');
+  return text.append(last, '0');
 }
 
 }  // namespace torc::storage

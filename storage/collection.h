@@ -82,7 +82,7 @@ struct ScoredMember {
   static std::optional<ScoredMember> of(std::string_view element);
   std::partial_ordering operator<=>(const ScoredMember&) const = default;
 };
-// With 17 digits, so that it reads as the same number.
+// With the fewest digits that read as the same number, laid out as Valkey does.
 std::string score_text(double score);
 
 }  // namespace torc::storage
