@@ -180,7 +180,7 @@ bool run(const Command& command, const Arguments& arguments, Connection& connect
             : command.handler(arguments, connection, action);
   if (user != nullptr && !is_permitted(*user, command, action)) return !is_queued;
   if (is_queued && !action.is_refused) queue(command, arguments, connection, action);
-  return !is_queued;
+  return !is_queued && !action.is_refused;
 }
 
 }  // namespace
@@ -218,7 +218,6 @@ void interpret(const Arguments& arguments, Connection& connection, Action& actio
   if (!has_run && command != nullptr && command->handler == handlers::multi &&
       !connection.is_stranger())
     transaction.is_open = true;
-  // As in Redis, MULTI or WATCH out of place does no harm.
   if (transaction.is_open && !has_run && is_error(action)) {
     transaction.refuse(Transaction::kPreviousErrorsWords);
   } else if (!transaction.is_open && command != nullptr && command->handler == handlers::watch &&

@@ -29,7 +29,6 @@ void begin_scan(const Arguments& arguments, bool is_exhaustive, Connection& conn
   if (request.after && storage::plain_name(*request.after).size() > node::kKeyBytesMax) {
     return answer_error("ERR invalid cursor", action);
   }
-  bool has_type = true;
   Rendering rendering = Rendering::kScan;
   for (size_t i = 2; i < arguments.size(); i += 2) {
     const bool has_value = i + 1 < arguments.size();
@@ -44,7 +43,8 @@ void begin_scan(const Arguments& arguments, bool is_exhaustive, Connection& conn
     } else if (has_value && equals_word(arguments[i], "TYPE")) {
       const bool is_causal = equals_word(arguments[i + 1], "CAUSAL");
       request.type = storage::type_named(lower_case(arguments[i + 1]));
-      has_type = is_causal || request.type;
+      if (!is_causal && !request.type)
+        return answer_error("ERR unknown type name '" + escaped(arguments[i + 1], 64) + "'", action);
       request.wanted = is_causal ? node::ValueKind::kCausal : node::ValueKind::kPlain;
     } else if (has_value && equals_word(arguments[i], "DB") &&
                equals_word(arguments[i + 1], "ALL")) {
@@ -53,12 +53,6 @@ void begin_scan(const Arguments& arguments, bool is_exhaustive, Connection& conn
     } else {
       return answer_error("ERR syntax error", action);
     }
-  }
-  if (!has_type) {  // there are no others
-    ReplyWriter writer(action.answer, connection.protocol);
-    writer.array(2);
-    writer.bulk("0");
-    return writer.array(0);
   }
   action.kind = Action::Kind::kRequest;
   action.rendering = rendering;

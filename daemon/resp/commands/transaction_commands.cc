@@ -76,9 +76,8 @@ void queue(const Command& command, const Arguments& arguments, Connection& conne
 namespace handlers {
 
 void multi(const Arguments&, Connection& connection, Action& action) {
-  if (connection.transaction.is_open) {
-    return answer_error("ERR MULTI calls can not be nested", action);
-  }
+  if (connection.transaction.is_open)
+    return answer_refusal("ERR Command 'multi' not allowed inside a transaction", action);
   connection.transaction.is_open = true;
   answer_ok(connection, action);
 }
@@ -110,7 +109,8 @@ void exec(const Arguments&, Connection& connection, Action& action) {
 
 void watch(const Arguments& arguments, Connection& connection, Action& action) {
   Transaction& transaction = connection.transaction;
-  if (transaction.is_open) return answer_error("ERR WATCH inside MULTI is not allowed", action);
+  if (transaction.is_open)
+    return answer_refusal("ERR Command 'watch' not allowed inside a transaction", action);
   for (size_t i = 1; i < arguments.size(); ++i) {
     if (!check_key(arguments[i], action)) return;
   }

@@ -127,7 +127,7 @@ TEST_CASE("scan commands: SCAN and KEYS pass on what is wanted, and answer as Re
   CHECK(talk.say({"SCAN", "72057594037927936", "COUNT", "5", "match", "a*"}) ==
         "*2\r\n$17\r\n72057594037927941\r\n*1\r\n$2\r\na*\r\n");
   CHECK(talk.say({"SCAN", "0", "TYPE", "string"}) == "*2\r\n$2\r\n10\r\n*1\r\n$1\r\n*\r\n");
-  CHECK(talk.say({"SCAN", "0", "TYPE", "unknown"}) == "*2\r\n$1\r\n0\r\n*0\r\n");
+  CHECK(talk.say({"SCAN", "0", "TYPE", "unknown"}) == "-ERR unknown type name 'unknown'\r\n");
   CHECK(talk.say({"KEYS", "a*"}) == "*2\r\n$2\r\na*\r\n$1\r\nk\r\n");
 }
 
