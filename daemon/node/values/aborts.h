@@ -15,7 +15,7 @@ constexpr const char* kOverwritesCausalKey =
 // Of the error of a command. Not of one that a script has raised, which can have any words.
 bool aborts(std::string_view error);
 
-// Whether Redis 7.0 lets scripts call this command. Ignores case. REQUIRES: torc's scripts lack it.
+// Whether Valkey lets scripts call this command. Ignores case. REQUIRES: torc's scripts lack it.
 bool is_in_scripts_of_redis(std::string_view command);
 
 }  // namespace torc::node

@@ -76,8 +76,7 @@ std::optional<std::string> float_text(long double number) {
 }
 
 std::optional<double> parse_score(std::string_view number) {
-  if (number.empty() || std::isspace(static_cast<unsigned char>(number[0])) != 0)
-    return std::nullopt;
+  if (number.empty()) return std::nullopt;
   errno = 0;
   const auto score = parse_loose_score(number);
   if (score && errno == ERANGE && (std::isinf(*score) || *score == 0)) return std::nullopt;
@@ -87,6 +86,10 @@ std::optional<double> parse_score(std::string_view number) {
 std::optional<double> parse_loose_score(std::string_view number) {
   if (number.size() > kFloatBytesMax) return std::nullopt;
   const std::string text(number);
+  // strtod() would take blanks before it, and hexadecimal digits.
+  if (std::isspace(static_cast<unsigned char>(text[0])) != 0 || text.contains('x') ||
+      text.contains('X'))
+    return std::nullopt;
   char* end = nullptr;
   const double score = std::strtod(text.c_str(), &end);
   if (end != text.data() + text.size() || std::isnan(score)) return std::nullopt;

@@ -19,7 +19,7 @@ std::optional<long double> parse_float(std::string_view number);
 std::optional<std::string> float_text(long double number);
 
 std::optional<double> parse_score(std::string_view number);
-// Of a range of scores, and of SORT: also with blanks before it, or empty, or out of range.
+// Of a range of scores: also empty, or out of range.
 std::optional<double> parse_loose_score(std::string_view number);
 
 }  // namespace torc::node

@@ -1,4 +1,4 @@
-"""Asks a real Redis and torc the same, call by call (calls.txt, transactions.txt): answers.py REDIS_PORT TORC_PORT.
+"""Asks Valkey and torc the same, call by call (calls.txt, transactions.txt): answers.py REDIS_PORT TORC_PORT.
 
 Both must give the same answer, to the byte, errors included; times that are left may differ by a little. Exits with 1
 and the differences."""

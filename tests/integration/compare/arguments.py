@@ -4,7 +4,7 @@ MAX, MIN = str(2**63 - 1), str(-(2**63))
 NO_INTEGERS = ["", "abc", "1.5", " 1", "1 ", "+1", "01", "-0", "1e2", "0x10", "inf", "nan", str(2**63), str(-(2**63) - 1)]
 _EDGE_INTEGERS = [MAX, MIN, str(2**63 - 2), str(1 - 2**63), str(2**31), str(-(2**31) - 1), str(2**32), *NO_INTEGERS]
 _EDGE_FLOATS = ["inf", "-inf", "+inf", "Infinity", "nan", "", "abc", " 1", "1 ", "1e", "1e308", "-1e308", "1e-7", "1e17",
-                "1e", "-0", ".5", "5.", "+2", "0x10", "1,5", "9007199254740993", "3.0e3"]
+                "1e", "-0", ".5", "5.", "+2", "0x10", "1,5", "9007199254740993", "3.0e3", "1e19", "1e23", "0.000001", "0.0001234", "1234567.1234567"]
 _WORDS = ["a", "b", "c", "d", "e", "ab", "B"]
 _NUMBERS = ["1", "2", "3", "10", "-4", "0", "7"]
 _YEAR_2100 = 4102444800
@@ -116,7 +116,7 @@ class Arguments:
         return self.pick(["1-*"] * 8 + ["2-*", self.id()], ["0-*", "1-1-*", "-*", *_EDGE_IDS])
 
     def read_id(self):
-        return self.random.choice(["0", "$", self.id()])
+        return self.random.choice(["0", "$", "+", self.id()])
 
     def group_id(self):
         return self.random.choice([">", ">", ">", "0", self.id()])

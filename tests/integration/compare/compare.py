@@ -1,4 +1,4 @@
-"""Sends the same random commands to a Redis 7.0 and to torc, and compares every reply. Exit 1 if any differ."""
+"""Sends the same random commands to a Valkey 9.1 and to torc, and compares every reply. Exit 1 if any differ."""
 
 import argparse
 import sys
@@ -33,11 +33,6 @@ def compare_fixed_scripts(options, examples):
                         return
 
 
-def may_be_stale_errno(outcome):
-    """Redis 7.0's SORT reads errno without clearing it, so it fails after another seed's number out of range. Alone it does not."""
-    return isinstance(outcome, Difference) and outcome.topic.startswith("SORT") and "One or more scores" in str(outcome)
-
-
 def compare_seeds(options, examples):
     def outcome_of(number):
         try:
@@ -50,8 +45,7 @@ def compare_seeds(options, examples):
     with ThreadPoolExecutor(SEEDS_AT_ONCE) as pool:
         outcomes = list(pool.map(outcome_of, options.seeds))
     compared, failed = 0, 0
-    for number, first in zip(options.seeds, outcomes, strict=True):
-        outcome = outcome_of(number) if may_be_stale_errno(first) else first
+    for number, outcome in zip(options.seeds, outcomes, strict=True):
         if not isinstance(outcome, Difference):
             compared += outcome
             continue

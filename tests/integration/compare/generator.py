@@ -31,7 +31,8 @@ def _may_wait_for_long(call):
 
 def needs_care(call):
     """Something must be done before or after it."""
-    return is_lexical(call) or known_differences.is_random_pick(call) or known_differences.may_write_in_redis_alone(call)
+    return (is_lexical(call) or call.name == "XSETID"
+            or known_differences.is_random_pick(call) or known_differences.may_write_in_redis_alone(call))
 
 
 class Generator:

@@ -25,10 +25,8 @@ def _agree(call, wanted, got):
     wanted, got = (known_differences.with_sorted_maps(call, reply) for reply in (wanted, got))
     if call.name in ("XINFO", "XPENDING"):
         wanted, got = (_without_times(known_differences.without_radix_tree(reply)) for reply in (wanted, got))
-    wanted = known_differences.with_torcs_scores(call, known_differences.with_escaped_names(wanted))
-    return (known_differences.is_time_checked_first(call, wanted, got)
-            or known_differences.has_other_words(wanted, got)
-            or known_differences.in_order(call, wanted) == known_differences.in_order(call, got))
+    wanted, got = (known_differences.with_torcs_scores(call, reply) for reply in (known_differences.with_escaped_names(wanted), got))
+    return known_differences.has_other_words(wanted, got) or known_differences.in_order(call, wanted) == known_differences.in_order(call, got)
 
 
 def _without_times(reply):
@@ -51,7 +49,9 @@ def is_fair_pick(call, wanted, got, content):
     if call.has_option("WITHVALUES", "WITHSCORES"):
         picked, values = picked[::2], picked[1::2]
         stored = [content.get(member) for member in picked]
-        if values != [b"0" if value == b"-0" and call.name == "ZRANDMEMBER" else value for value in stored]:
+        if call.name == "ZRANDMEMBER":
+            values, stored = ([known_differences.plain_score(text or b"") for text in texts] for texts in (values, stored))
+        if values != stored:
             return False
     may_repeat = (call.integer_at(2) or 0) < 0
     return all(member in content for member in picked) and (may_repeat or len(set(picked)) == len(picked))

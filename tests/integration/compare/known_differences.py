@@ -1,4 +1,4 @@
-"""Where torc answers otherwise than Redis 7.0. Each sentence must stand in docs/COMMANDS.md."""
+"""Where torc answers otherwise than Valkey 9.1. Each sentence must stand in docs/COMMANDS.md."""
 
 import re
 
@@ -7,7 +7,7 @@ from connection import Reply
 SENTENCES = []
 _VALUE_BYTES_MAX = 16 << 20
 _REDIS_VALUE_BYTES_MAX = 512 << 20
-_GIVE_SCORES = ("ZSCORE", "ZMSCORE", "ZINCRBY", "ZPOPMIN", "ZPOPMAX", "ZMPOP", "BZPOPMIN", "BZPOPMAX", "BZMPOP")
+_GIVE_SCORES = ("ZSCAN", "ZSCORE", "ZMSCORE", "ZINCRBY", "ZPOPMIN", "ZPOPMAX", "ZMPOP", "BZPOPMIN", "BZPOPMAX", "BZMPOP")
 BLOCKING_POPS = ("BLPOP", "BRPOP", "BLMOVE", "BRPOPLPUSH", "BLMPOP", "BZPOPMIN", "BZPOPMAX", "BZMPOP")
 
 
@@ -21,7 +21,7 @@ def in_order(call, reply):
     if not reply.has_elements():
         return reply
     if call.name in ("SCAN", "SSCAN", "HSCAN", "ZSCAN") and len(reply.value) == 2:
-        return Reply(reply.kind, (reply.value[0], _sorted(reply.value[1], 2 if call.name in ("HSCAN", "ZSCAN") else 1)))
+        return Reply(reply.kind, (reply.value[0], _sorted(reply.value[1], 2 if call.name in ("HSCAN", "ZSCAN") and not call.has_option("NOVALUES", "NOSCORES") else 1)))
     if call.name in ("SMEMBERS", "SINTER", "SUNION", "SDIFF", "HKEYS", "HVALS", "KEYS"):
         return _sorted(reply, 1)
     return _sorted(reply, 2) if call.name == "HGETALL" else reply
@@ -30,11 +30,6 @@ def in_order(call, reply):
 @known("`SPOP`, `SRANDMEMBER`, `HRANDFIELD` and `ZRANDMEMBER` pick other elements than Redis would.")
 def is_random_pick(call):
     return call.name in ("SPOP", "SRANDMEMBER", "HRANDFIELD", "ZRANDMEMBER")
-
-
-@known("`DELIFEQ` and `SET` with `IFEQ` are not in Redis 7.0.")
-def _is_not_in_redis(call):
-    return call.name == "DELIFEQ" or (call.name == "SET" and call.has_option("IFEQ"))
 
 
 @known("A command that would make a value larger than 16 MiB gets `TOOBIG`.")
@@ -56,11 +51,16 @@ def may_end_watch(written_keys, watched_keys):
     return not written_keys.isdisjoint(watched_keys)
 
 
-@known("`GETEX` checks its time before it looks for the key.")
-def is_time_checked_first(call, wanted, got):
-    if call.name != "GETEX" or len(call.words) < 4 or 0 < (call.integer_at(len(call.words) - 1) or 0) < 2**53:
-        return False
-    return (wanted.is_null() or wanted.is_error(b"WRONGTYPE")) and got.is_error(b"ERR value is not an integer", b"ERR invalid expire time")
+@known("`XSETID` takes an id below the highest deleted one, as dumps need.")
+def is_refused_by_valkey_alone(wanted):
+    return wanted.is_error(b"ERR The ID specified in XSETID is smaller than current max_deleted")
+
+
+@known("A negative offset in the `LIMIT` of a sorted set always leaves nothing, and `LSET` takes no index beyond the list.")
+def _meets_fault_of_valkey(call):
+    if call.name == "LSET":
+        return abs(call.integer_at(2) or 0) >= 2**31
+    return "RANGE" in call.name and any(word.upper() == "LIMIT" and (call.integer_at(i + 1) or 0) < 0 for i, word in enumerate(call.words))
 
 
 @known("`PFCOUNT` caches no count in the value, so read-only scripts may call it. A `PFADD` that fails adds nothing.")
@@ -68,33 +68,27 @@ def may_write_in_redis_alone(call):
     return (call.name == "PFCOUNT" and len(call.words) == 2) or (call.name == "PFADD" and len(call.words) > 5)
 
 
-@known("A score of -0 becomes 0, and `ZSCAN` writes scores as `ZSCORE` does.")
-def with_torcs_scores(call, wanted):
-    if call.name == "ZSCAN" and wanted.has_elements():
-        cursor, page = wanted.value
-        pairs = tuple(Reply(one.kind, b"%.17g" % (float(one.value) + 0.0)) if i % 2 else one for i, one in enumerate(page.value))
-        return Reply(wanted.kind, (cursor, Reply(page.kind, pairs)))
-    has_scores = call.name in _GIVE_SCORES or call.has_option("WITHSCORES") or (call.name == "ZADD" and call.has_option("INCR"))
-    return _without_negative_zero(wanted) if has_scores else wanted
+@known("A score of -0 becomes 0. Of a score with 16 digits or more, the last ones can differ, but it is the same number.")
+def with_torcs_scores(call, reply):
+    has_scores = call.name in _GIVE_SCORES or call.has_option("WITHSCORES", "WITHSCORE") or (call.name == "ZADD" and call.has_option("INCR"))
+    return _with_plain_scores(reply) if has_scores else reply
 
 
 @known("The errors for an unknown subcommand, a command that scripts do not have, and a stream's last id have other words.")
 def has_other_words(wanted, got):
     return ((wanted.is_error(b"ERR unknown subcommand") and got.is_error(wanted.value.partition(b". Try")[0]))
             or (wanted.is_error(b"ERR Elements are too large") and got.is_error(b"ERR The ID specified in XADD"))
-            or (wanted.is_error(b"ERR This Redis command is not allowed from script") and got.is_error(b"ERR Unknown Redis command")))
+            or (wanted.is_error(b"ERR This Valkey command is not allowed from script") and got.is_error(b"ERR Unknown command")))
 
 
-@known("Scripts may call blocking pops, and `XREAD` and `XREADGROUP` with `BLOCK`, which then do not wait.")
 def is_refused_in_scripts(call):
-    if call.name in ("XGROUP", "XINFO"):
-        return call.is_spoiled  # a wrong subcommand gets other words there
-    return call.name in BLOCKING_POPS or any(word.upper() == "BLOCK" for word in call.words)
+    return call.name in ("XGROUP", "XINFO", "OBJECT") and call.is_spoiled  # a wrong subcommand gets other words there
 
 
 @known("`XINFO STREAM` has 0 for `radix-tree-keys` and `radix-tree-nodes`.")
+@known("A consumer has one time: when it was created, or last got entries. `idle` and `inactive` both count from it.")
 def without_radix_tree(reply):
-    return _with_zero_behind(reply, (b"radix-tree-keys", b"radix-tree-nodes", b"idle", b"seen-time"))
+    return _with_zero_behind(reply, (b"radix-tree-keys", b"radix-tree-nodes", b"idle", b"inactive", b"seen-time", b"active-time"))
 
 
 @known(r"`NOGROUP` errors write the bytes of a name that are not printable ASCII as `\xff`.")
@@ -104,7 +98,7 @@ def with_escaped_names(wanted):
     return Reply(wanted.kind, re.sub(rb"[^ -~]", lambda match: b"\\x%02x" % match[0][0], wanted.value))
 
 
-@known("After `redis.setresp(3)`, a script that returns the reply of `XINFO`, `XREAD` or `XREADGROUP` may order a map's keys otherwise.")
+@known("A script may meet the keys of a table in another order, also those of a reply after `redis.setresp(3)`.")
 def with_sorted_maps(call, reply):
     if not call.has_lua_maps:
         return reply
@@ -123,7 +117,7 @@ known("A script may change its own copy of the libraries, which no other script 
 
 
 def is_left_out(call):
-    return _is_not_in_redis(call) or _is_too_big_for_torc_alone(call) or _has_open_order(call)
+    return _is_too_big_for_torc_alone(call) or _has_open_order(call) or _meets_fault_of_valkey(call)
 
 
 def _with_zero_behind(reply, names):
@@ -147,10 +141,16 @@ def _sorted_infos(reply):
     return Reply(reply.kind, tuple(map(_sorted_info, reply.value))) if reply.has_elements() else reply
 
 
-def _without_negative_zero(reply):
+def plain_score(text):
+    if re.fullmatch(rb"-?[0-9.]{16,}(e[-+][0-9]+)?", text):
+        return b"%.17g" % float(text)
+    return b"0" if text == b"-0" else text
+
+
+def _with_plain_scores(reply):
     if reply.has_elements():
-        return Reply(reply.kind, tuple(map(_without_negative_zero, reply.value)))
-    return Reply(reply.kind, b"0") if reply.value == b"-0" else reply
+        return Reply(reply.kind, tuple(map(_with_plain_scores, reply.value)))
+    return Reply(reply.kind, plain_score(reply.value)) if reply.kind in "$," and reply.value else reply
 
 
 def _sorted(reply, width):

@@ -51,7 +51,7 @@ class Pair:
         is_aborted = False
         for call, wanted, got in self.exchange(session, opening):
             self._judge(call, wanted, got)
-            is_aborted |= wanted.is_error() and call in last.queued
+            is_aborted |= wanted.is_error()
         redis, torc = self._connections(session)
         got = torc.ask(*last.words)
         if last.name == "EXEC" and got.is_null() and not is_aborted:

@@ -139,7 +139,7 @@ def stream_in(words):
     stream[b"groups"] = [named(group) for group in stream[b"groups"]]
     for group in stream[b"groups"]:
         consumers = [named(consumer) for consumer in group[b"consumers"]]
-        group[b"consumers"] = [{**consumer, b"seen-time": Moment(consumer[b"seen-time"])} for consumer in consumers]
+        group[b"consumers"] = [{name: Moment(value) if name.endswith(b"-time") else value for name, value in one.items()} for one in consumers]
         for holder in (group, *group[b"consumers"]):
             holder[b"pending"] = [[*entry[:-2], Moment(entry[-2]), entry[-1]] for entry in holder[b"pending"]]
     return stream
@@ -189,6 +189,8 @@ def leave_out_what_redis_computes(state):
             for group in stream[b"groups"]:
                 group.pop(b"lag", None)
                 group[b"consumers"] = [consumer for consumer in group[b"consumers"] if consumer[b"name"]]
+                for consumer in group[b"consumers"]:
+                    consumer.pop(b"active-time", None)
 
 
 def difference(one, other, slack_ms):

@@ -20,7 +20,7 @@ _FRAMES = [
     *(["EVAL", f"{line}\nreturn redis.pcall('DEL', KEYS[1])", "1", FIXED_KEYS[0]] for line in (
         "#!lua", "#!lua\r", "#!lua flags=no-writes\r", "#!lua flags=no-write", "#!lua flags=", "#!lua flags=no-writes,",
         "#!lua flags=allow-oom,allow-stale,no-cluster,allow-cross-slot-keys", "#!lua\tflags=allow-oom 'flags=no-writes'",
-        "#!lua name=no-writes", '#!lua "', "#!luax", "#! lua")),
+        "#!lua name=no-writes", '#!lua "', "#!luax", "#!LUA", "#!")),
     ["SCRIPT", "LOAD", "#!lua flags=no-write\nreturn 1"],
     ["EVALSHA"], ["EVALSHA", UNKNOWN_DIGEST, "0"], ["EVALSHA_RO", UNKNOWN_DIGEST, "0"], ["EVALSHA", "short", "0"],
     ["EVALSHA", UNKNOWN_DIGEST, "-1"], ["SCRIPT"], ["SCRIPT", "NOSUCH"], ["SCRIPT", "LOAD"], ["SCRIPT", "LOAD", "a", "b"],

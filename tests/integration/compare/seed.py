@@ -83,9 +83,19 @@ class Seed:
         if known_differences.may_write_in_redis_alone(call.core):
             self.compare_counter(call)
             return
+        if call.core.name == "XSETID" and known_differences.is_refused_by_valkey_alone(self.try_at_redis(call.core)):
+            return
         if is_lexical(call.core):
             self.level_scores(call.core)
         self.compare([call])
+
+    def try_at_redis(self, call):
+        """On a copy of its key."""
+        copy = self.prefix + "copy"
+        self.redis.ask("COPY", *call.words[1:2], copy)
+        reply = self.redis.ask(call.name, copy, *call.words[2:])
+        self.redis.ask("DEL", copy)
+        return reply
 
     def compare_counter(self, call):
         """What Redis alone has written is undone, so that the values stay equal to the byte."""
@@ -145,7 +155,7 @@ class Seed:
         for _ in range(self.random.randint(0, 5)):
             call, chance = self.generator.plain_call(), self.random.random()
             if chance < 0.03:
-                calls.append(Call(self.random.choice([["MULTI"], ["WATCH", self.keys[0]]])))  # refused, and not queued
+                calls.append(Call(self.random.choice([["MULTI"], ["WATCH", self.keys[0]]])))  # refused, and EXEC then fails
                 continue
             if chance < 0.06:
                 call = Call(self.random.choice([["PING"], ["ECHO", "a"], ["UNWATCH"]]))

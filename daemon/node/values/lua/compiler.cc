@@ -31,7 +31,9 @@ std::expected<bool, std::string> read_shebang(std::string_view line) {
     if (!is_taken) return std::unexpected("ERR Invalid engine in script shebang");
     if (!*is_taken) return is_read_only;
     if (is_first) {
-      if (word != "#!lua") return refuse("Unexpected engine in script shebang", word);
+      if (!equals_word(word, "#!LUA"))
+        return std::unexpected("ERR Could not find scripting engine '" +
+                               escaped(word.substr(2), 64) + "'");
       continue;
     }
     if (!word.starts_with(kOption)) return refuse("Unknown lua shebang option", word);

@@ -111,8 +111,7 @@ class Run {
     for (int level = 1; frame.currentline <= 0 && lua_getstack(state, level, &frame) != 0; ++level)
       lua_getinfo(state, "l", &frame);
     error_ = (is_table ? "" : "ERR ") + std::string(words.substr(0, kErrorBytesMax)) +
-             " script: " + step_.sha() + ", on @user_script:" + std::to_string(frame.currentline) +
-             ".";
+             " script: on @user_script:" + std::to_string(frame.currentline) + ".";
     return 1;
   }
 
@@ -182,7 +181,7 @@ class Run {
   }
 
   int set_protocol(lua_State* state) {
-    if (lua_gettop(state) != 1) raise_error(state, "ERR redis.setresp() requires one argument.");
+    if (lua_gettop(state) != 1) raise_error(state, "ERR server.setresp() requires one argument.");
     const lua_Integer version = lua_tointeger(state, 1);
     if (version != 2 && version != 3) raise_error(state, "ERR RESP version must be 2 or 3.");
     caller_.protocol = static_cast<Protocol>(version);
@@ -229,16 +228,16 @@ class Run {
     for (int i = 1; i <= lua_gettop(state); ++i) {
       const size_t offset = bytes_.size();
       if (lua_type(state, i) == LUA_TNUMBER) {
-        bytes_ += storage::score_text(lua_tonumber(state, i));
+        bytes_ += storage::score_text(lua_tonumber(state, i) + 0.0);  // -0 becomes 0
       } else if (lua_type(state, i) == LUA_TSTRING) {
         bytes_ += text_at(state, i);
       } else {
-        return "ERR Lua redis lib command arguments must be strings or integers";
+        return "ERR Command arguments must be strings or integers";
       }
       if (bytes_.size() > 2 * kValueBytesMax) return "TOOBIG the arguments have more than 32 MiB";
       spans_.push_back({offset, bytes_.size() - offset});
     }
-    return spans_.empty() ? "ERR Please specify at least one argument for this redis lib call" : "";
+    return spans_.empty() ? "ERR Please specify at least one argument for this call" : "";
   }
 
   std::string run_command(const Arguments& arguments) {
@@ -250,9 +249,9 @@ class Run {
       return "ERR the scripts of torc cannot call '" + lower_case(arguments[0]) +
              "', and nothing is written";
     }
-    if (command == nullptr) return "ERR Unknown Redis command called from script";
+    if (command == nullptr) return "ERR Unknown command called from script";
     if (!command->takes(arguments.size()))
-      return "ERR Wrong number of args calling Redis command from script";
+      return "ERR Wrong number of args calling command from script";
     if (std::string objection = objection_to(*command, arguments); !objection.empty())
       return objection;
     return run_call(*command, arguments, caller_, keyspace_, answer_);

@@ -10,7 +10,7 @@
 
 namespace torc::node {
 
-constexpr const char* kNoScript = "NOSCRIPT No matching script. Please use EVAL.";
+constexpr const char* kNoScript = "NOSCRIPT No matching script.";
 
 pb::StepOutcome run_script(const pb::AtomicStep& step, Keyspace& keyspace);
 

@@ -200,18 +200,13 @@ void bitop(Call& call) {
 }
 
 void bitcount(Call& call) {
+  if (call.size() > 5) return call.fail(kSyntaxError);
+  const int64_t first = call.size() > 2 ? call.integer(2) : 0;
+  const size_t unit = unit_at(call, 4);
+  const int64_t last = call.size() > 3 ? call.integer(3) : -1;
   const std::string_view value = call.value(1, ValueType::kString);
-  if (!call.exists(1)) return call.reply.integer(0);
-  Range bits{0, 8 * value.size()};
-  if (call.size() == 3 || call.size() > 5) return call.fail(kSyntaxError);
-  if (call.size() > 3) {
-    const int64_t first = call.integer(2);
-    const int64_t last = call.integer(3);
-    if (last < 0 && first < 0 && first > last) return call.reply.integer(0);
-    const size_t unit = unit_at(call, 4);
-    const Range units = byte_range_of(first, last, bits.end / unit);
-    bits = {units.begin * unit, units.end * unit};
-  }
+  const Range units = byte_range_of(first, last, 8 * value.size() / unit);
+  const Range bits{units.begin * unit, units.end * unit};
   size_t count = 0;
   for (size_t byte = bits.begin / 8; 8 * byte < bits.end; ++byte)
     count += std::popcount(bits_in(value, byte, bits, true));
@@ -222,12 +217,12 @@ void bitcount(Call& call) {
 void bitpos(Call& call) {
   const int64_t bit = call.integer(2);
   if (bit != 0 && bit != 1) call.fail("ERR The bit argument must be 1 or 0.");
-  const std::string_view value = call.value(1, ValueType::kString);
-  if (!call.exists(1)) return call.reply.integer(-bit);
   if (call.size() > 6) return call.fail(kSyntaxError);
   const int64_t first = call.size() > 3 ? call.integer(3) : 0;
   const size_t unit = unit_at(call, 5);
   const int64_t last = call.size() > 4 ? call.integer(4) : -1;
+  const std::string_view value = call.value(1, ValueType::kString);
+  if (!call.exists(1)) return call.reply.integer(-bit);
   const size_t size = 8 * value.size() / unit;
   const Range units = range_of(first, last < -static_cast<int64_t>(size) ? 0 : last, size);
   const Range bits{units.begin * unit, units.end * unit};

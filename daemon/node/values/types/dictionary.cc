@@ -78,7 +78,8 @@ void Dictionary::scan(const ScanOptions& options) {
   const Elements met = map_ ? elements_of(step.entries) : flat();
   Elements found;
   for (auto at = met.begin(); at != met.end(); at += stride()) {
-    if (options.wants(call_, *at)) found.insert(found.end(), at, at + stride());
+    if (options.wants(call_, *at))
+      found.insert(found.end(), at, at + (options.with_values ? stride() : 1));
   }
   answer_scan(call_, step.cursor, found);
 }

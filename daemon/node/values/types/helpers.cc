@@ -92,22 +92,27 @@ void begin_pair(Call& call, bool with_values) {
 }
 
 ScanOptions ScanOptions::of(Call& call, ValueType type) {
-  const std::string_view digits = call[2].substr(call[2].starts_with('-') ? 1 : 0);
-  const auto cursor = call[2].empty() ? 0 : input::to_number<uint64_t>(digits);
+  const auto cursor = input::to_number<uint64_t>(call[2]);
   if (!cursor) call.fail("ERR invalid cursor");
   ScanOptions options{.cursor = cursor.value_or(0)};
   if (StoredCollection(call, 1, type).size() == 0) return options;
-  for (size_t i = 3; i < call.size() && !call.failed(); i += 2) {
+  for (size_t i = 3; i < call.size() && !call.failed(); ++i) {
     if (call.is_option(i, "COUNT")) {
-      const int64_t count = call.integer(i + 1);
+      const int64_t count = call.integer(++i);
       if (count < 1) call.fail(kSyntaxError);
       options.count = static_cast<size_t>(count);
+    } else if (call.is(i, "NOVALUES")) {
+      if (type != ValueType::kHash) call.fail("ERR NOVALUES option can only be used in HSCAN");
+      options.with_values = false;
+    } else if (call.is(i, "NOSCORES")) {
+      if (type != ValueType::kSortedSet) call.fail("ERR NOSCORES option can only be used in ZSCAN");
+      options.with_values = false;
     } else if (!call.is_option(i, "MATCH")) {
       call.fail(kSyntaxError);
     } else if (call[i + 1].size() > kPatternBytesMax) {
       call.fail("TOOBIG a pattern has at most " + std::to_string(kPatternBytesMax) + " bytes");
     } else {
-      options.pattern.emplace(call[i + 1]);
+      options.pattern.emplace(call[++i]);
     }
   }
   return options;

@@ -73,6 +73,7 @@ struct ScanOptions {
   uint64_t cursor = 0;
   size_t count = 10;
   std::optional<Glob> pattern{};
+  bool with_values = true;  // or scores
 
   static ScanOptions of(Call& call, ValueType type);
   bool wants(Call& call, std::string_view name) const;

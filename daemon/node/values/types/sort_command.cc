@@ -1,7 +1,6 @@
 // SORT and SORT_RO. The keys of BY, GET and STORE are found only while they run (other_keys.h).
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <optional>
 #include <string>
 #include <utility>
@@ -113,11 +112,8 @@ void sort_by_weight(Call& call, const SortOptions& options, std::vector<SortedEl
   for (SortedElement& element : elements) {
     element.weight = options.by ? look_up_pattern(call, *options.by, element.name) : element.name;
     if (options.is_alphabetic || !element.weight) continue;
-    errno = 0;
-    // Redis reads it as a C string.
-    const auto number = parse_loose_score(element.weight->substr(0, element.weight->find('\0')));
-    if (!number || errno == ERANGE)
-      return call.fail("ERR One or more scores can't be converted into double");
+    const auto number = parse_score(*element.weight);
+    if (!number) return call.fail("ERR One or more scores can't be converted into double");
     element.score = *number;
   }
   if (!call.spend(work_to_sort(elements.size()))) return;

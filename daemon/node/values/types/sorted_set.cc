@@ -101,7 +101,7 @@ void SortedSet::scan(const ScanOptions& options) {
   for (const ScoredMember& member : met) {
     if (!options.wants(call_, member.name)) continue;
     found.emplace_back(member.name);
-    found.push_back(storage::score_text(member.score));
+    if (options.with_values) found.push_back(storage::score_text(member.score));
   }
   answer_scan(call_, step.cursor, Elements(found.begin(), found.end()));
 }

@@ -250,11 +250,16 @@ void zscore(Call& call) {
 }
 
 void zrank(Call& call) {
+  if (call.size() > 4) return call.fail_arity();
+  const bool with_score = call.size() == 4;
+  if (with_score && !call.is(3, "WITHSCORE")) return call.fail(kSyntaxError);
   SortedSet set(call, 1);
   const std::optional<double> score = set.score_of(call[2]);
-  if (!score) return call.reply.null();
+  if (!score) return with_score ? call.reply.null_array() : call.reply.null();
   const size_t before = set.count_before({*score, call[2]});
+  if (with_score) call.reply.array(2);
   call.show_count(call.is(0, "ZRANK") ? before : set.size() - 1 - before);
+  if (with_score) call.show(*score);
 }
 
 void zpop(Call& call) {

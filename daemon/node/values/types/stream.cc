@@ -223,8 +223,10 @@ std::optional<int64_t> Stream::lag_of(const StreamGroup& group) {
 
 // ---- Consumers
 
-bool Stream::has_consumer(std::string_view group, std::string_view name) {
-  return get(stream_keys::consumers(group).append(name)).has_value();
+bool Stream::add_consumer(std::string_view group, std::string_view name) {
+  if (get(stream_keys::consumers(group).append(name))) return false;
+  touch_consumer(group, name);
+  return true;
 }
 
 size_t Stream::count_consumers(std::string_view group) {

@@ -73,10 +73,11 @@ class Stream : private StoredCollection {
 
   // ---- Consumers
 
-  bool has_consumer(std::string_view group, std::string_view name);
   size_t count_consumers(std::string_view group);
   // With the time at which each was last seen.
   std::vector<std::pair<std::string_view, uint64_t>> consumers(std::string_view group);
+  // Whether it is new.
+  bool add_consumer(std::string_view group, std::string_view name);
   // Creates it if need be.
   void touch_consumer(std::string_view group, std::string_view name);
   void set_consumer(std::string_view group, std::string_view name, uint64_t seen_ms);

@@ -208,9 +208,7 @@ void xgroup(Call& call) {
     stream.destroy_group(call[3]);
     stream.offer(1);  // its blocked readers get an error
   } else if (call.is(1, "CREATECONSUMER")) {
-    const bool is_new = !stream.has_consumer(call[3], call[4]);
-    call.show_count(is_new ? 1 : 0);
-    if (is_new) stream.touch_consumer(call[3], call[4]);
+    call.show_count(stream.add_consumer(call[3], call[4]) ? 1 : 0);
   } else if (call.is(1, "DELCONSUMER")) {
     call.show_count(stream.erase_consumer(call[3], call[4]));
   } else {
@@ -245,9 +243,10 @@ void xclaim(Call& call) {
   while (end < call.size() && parse_stream_id(call[end])) ++end;
   read_claim_options(call, end, claim, group);
   stream.set_group(call[2], group);
+  stream.add_consumer(call[2], call[3]);
   // No entry has this id, so a Redis ignores the command. Copies of a stream set with it when a
   // consumer was last seen, for which Redis has no command.
-  if (end == kFirstId + 1 && call[kFirstId] == "0-0" && stream.has_consumer(call[2], call[3]))
+  if (end == kFirstId + 1 && call[kFirstId] == "0-0")
     stream.set_consumer(call[2], call[3], claim.delivered_ms);
   for (size_t i = kFirstId; i < end && !call.failed(); ++i) claim.take(stream, id_at(call, i));
   claim.show();
@@ -274,6 +273,7 @@ void xautoclaim(Call& call) {
   required_group(call, stream);
   if (call.failed()) return;
 
+  stream.add_consumer(call[2], call[3]);
   const Stream::Holder group{call[2]};
   const size_t looks = kLooksPerClaim * count;
   const auto pending =

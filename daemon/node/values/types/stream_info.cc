@@ -50,10 +50,11 @@ class StreamInfo {
     const auto consumers = stream_.consumers(group);
     reply_.array(consumers.size());
     for (const auto& [name, seen_ms] : consumers) {
-      reply_.map(3);
+      reply_.map(4);
       text("name", name);
       number("pending", stream_.pending_ranks({group, name}).size());
-      number("idle", call_.now_ms() - std::min(call_.now_ms(), seen_ms));
+      for (const char* const time : {"idle", "inactive"})
+        number(time, call_.now_ms() - std::min(call_.now_ms(), seen_ms));
     }
   }
 
@@ -129,9 +130,10 @@ class StreamInfo {
       reply_.bulk("consumers");
       reply_.array(consumers.size());
       for (const auto& [consumer, seen_ms] : consumers) {
-        reply_.map(4);
+        reply_.map(5);
         text("name", consumer);
         number("seen-time", seen_ms);
+        number("active-time", seen_ms);
         show_pending({name, consumer});
       }
     }

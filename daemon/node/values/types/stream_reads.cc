@@ -1,4 +1,4 @@
-// XREAD and XREADGROUP. A read that finds nothing changes nothing.
+// XREAD and XREADGROUP. A read that finds nothing changes nothing, unless its consumer is new.
 #include <optional>
 #include <string>
 #include <utility>
@@ -48,17 +48,19 @@ class StreamRead {
                  quoted_name(group()) + " in XREADGROUP with GROUP option");
     }
     const size_t word = key + options_.keys.size();
-    if (call_[word] == "$" && is_of_group) {
-      call_.fail(
-          "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history "
-          "of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ "
-          "ID would just return an empty result set.");
+    if ((call_[word] == "$" || call_[word] == "+") && is_of_group) {
+      const std::string id = "The " + std::string(call_[word]) + " ID";
+      call_.fail("ERR " + id +
+                 " is meaningless in the context of XREADGROUP: you want to read the history of "
+                 "this consumer by specifying a proper ID, or use the > ID to get new messages. " +
+                 id + " would just return an empty result set.");
     } else if (call_[word] == ">" && !is_of_group) {
       call_.fail(
           "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> "
           "<consumer> option.");
     }
     if (call_[word] == "$") return stream.head.last_id;
+    if (call_[word] == "+") return stream.head.last_id.previous().value_or(StreamId());
     return call_[word] == ">" ? StreamId::highest() : id_at(call_, word);
   }
 
@@ -95,7 +97,10 @@ class StreamRead {
     if (!state) return;  // a page is lacking
     const Range unread = stream.places_behind(state->last_id);
     const std::vector<StreamEntry> entries = show_first(key, stream, unread);
-    if (entries.empty()) return;
+    if (entries.empty()) {
+      if (stream.add_consumer(group(), consumer())) stream.store();
+      return;
+    }
     stream.touch_consumer(group(), consumer());
     for (const StreamEntry& entry : entries) {
       if (call_.failed()) return;
@@ -139,7 +144,7 @@ class StreamRead {
     call_.prepend(header);
   }
 
-  // So that $ means the same when a blocked command is tried again.
+  // So that $ and + mean the same when a blocked command is tried again.
   void keep_ids() {
     CollectionWriter words;
     for (size_t i = 0; i < options_.keys.end; ++i) words.add(call_[i]);

@@ -138,9 +138,9 @@ StreamReadOptions StreamReadOptions::of(Call& call) {
     }
   }
   if (options.keys.size() == 0) {
-    call.fail(
-        "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be "
-        "specified.");
+    call.fail("ERR Unbalanced '" + lower_case(call[0]) +
+              "' list of streams: for each stream key an ID or '" + (is_of_group ? ">" : "$") +
+              "' must be specified.");
   }
   if (is_of_group && options.group == 0) call.fail("ERR Missing GROUP option for XREADGROUP");
   return options;
