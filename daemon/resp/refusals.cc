@@ -16,7 +16,7 @@ constexpr auto kGroups = std::to_array<Group>({
     {"would have to move all keys of two databases at one moment", " SWAPDB "},
     {"is for geographic indexes, which torc does not have",
      " GEOADD GEODIST GEOHASH GEOPOS GEORADIUS GEORADIUSBYMEMBER GEOSEARCH GEOSEARCHSTORE "},
-    {"is not available in this version of torc", " LCS OBJECT RANDOMKEY "},
+    {"is not available in this version of torc", " RANDOMKEY "},
 });
 
 }  // namespace

@@ -23,8 +23,8 @@ bool is_in_scripts_of_redis(std::string_view command) {
   constexpr auto kNames = std::to_array<std::string_view>({
       "ASKING", "CLUSTER", "COMMAND", "DBSIZE", "DUMP", "FLUSHALL", "FLUSHDB", "GEOADD", "GEODIST",
       "GEOHASH", "GEOPOS", "GEORADIUS", "GEORADIUSBYMEMBER", "GEORADIUSBYMEMBER_RO", "GEORADIUS_RO",
-      "GEOSEARCH", "GEOSEARCHSTORE", "INFO", "KEYS", "LASTSAVE", "LCS", "LOLWUT", "MIGRATE",
-      "OBJECT", "PFDEBUG", "PFSELFTEST", "PUBSUB", "RANDOMKEY", "READONLY", "READWRITE", "RESTORE",
+      "GEOSEARCH", "GEOSEARCHSTORE", "INFO", "KEYS", "LASTSAVE", "LOLWUT", "MIGRATE",
+      "PFDEBUG", "PFSELFTEST", "PUBSUB", "RANDOMKEY", "READONLY", "READWRITE", "RESTORE",
       "RESTORE-ASKING", "SCAN", "SLOWLOG", "SWAPDB"});
   // clang-format on
   return std::ranges::any_of(

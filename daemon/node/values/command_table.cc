@@ -24,6 +24,7 @@ constexpr KeyPlaces kTwoKeys{1, 2, 1};
 constexpr KeyPlaces kAllKeys{1, -1, 1};
 constexpr KeyPlaces kPairs{1, -1, 2};
 constexpr KeyPlaces kCountedKeys{.count_at = 1};
+constexpr KeyPlaces kCountedPairs{.count_at = 1, .counted_step = 2};
 constexpr KeyPlaces kKeyAndCounted{1, 1, 1, 2};
 constexpr KeyPlaces kSecondWord{2, 2, 1};
 constexpr KeyPlaces kKeysAndTimeout{1, -2, 1};
@@ -44,8 +45,10 @@ constexpr auto kRows = std::to_array<ValueCommand>({
     {{"INCR", 2, kWritesFast, kOneKey, "string", "Adds 1 to an integer"}, commands::incr, outlooks::incr},
     {{"INCRBY", 3, kWritesFast, kOneKey, "string", "Adds a number to an integer"}, commands::incr, outlooks::incr},
     {{"INCRBYFLOAT", 3, kWritesFast, kOneKey, "string", "Adds a decimal number to another"}, commands::incrbyfloat, outlooks::incrbyfloat},
+    {{"LCS", -3, kReads, kTwoKeys, "string", "The longest common subsequence of two values"}, commands::lcs},
     {{"MGET", -2, kReadsFast, kAllKeys, "string", "Reads several values"}, commands::mget},
     {{"MSET", -3, kWrites, kPairs, "string", "Writes several values"}, commands::mset, outlooks::mset},
+    {{"MSETEX", -4, kWrites, kCountedPairs, "string", "Writes several values with one expiry"}, commands::msetex, outlooks::msetex},
     {{"MSETNX", -3, kWrites, kPairs, "string", "Writes several values if none of the keys has one"}, commands::mset},
     {{"PSETEX", 4, kWrites, kOneKey, "string", "Writes a value that expires after milliseconds"}, commands::setex, outlooks::setex},
     {{"SET", -3, kWrites, kOneKey, "string", "Writes a value"}, commands::set, outlooks::set},
@@ -71,6 +74,7 @@ constexpr auto kRows = std::to_array<ValueCommand>({
     {{"EXPIREAT", -3, kRemovesFast, kOneKey, "keyspace", "Has a key expire at a time in seconds"}, commands::expire, outlooks::expire},
     {{"EXPIRETIME", 2, kReadsFast, kOneKey, "keyspace", "When a key expires, in seconds"}, commands::ttl},
     {{"MEMORY", -2, kReads, kSecondWord, "keyspace", "The bytes of a key and its value (USAGE only)"}, commands::memory},
+    {{"OBJECT", -2, kReads, kSecondWord, "keyspace", "Tells how a value is stored"}, commands::object, outlooks::subcommand},
     {{"PERSIST", 2, kRemovesFast, kOneKey, "keyspace", "Has a key never expire"}, commands::expire},
     {{"PEXPIRE", -3, kRemovesFast, kOneKey, "keyspace", "Has a key expire after milliseconds"}, commands::expire, outlooks::expire},
     {{"PEXPIREAT", -3, kRemovesFast, kOneKey, "keyspace", "Has a key expire at a time in milliseconds"}, commands::expire, outlooks::expire},
@@ -180,8 +184,8 @@ constexpr auto kRows = std::to_array<ValueCommand>({
     {{"XAUTOCLAIM", -6, kRemovesFast, kOneKey, "stream", "Gives entries that have been pending for long to a consumer"}, commands::xautoclaim, outlooks::takes_elements},
     {{"XCLAIM", -6, kRemovesFast, kOneKey, "stream", "Gives pending entries to a consumer"}, commands::xclaim, outlooks::takes_elements},
     {{"XDEL", -3, kRemovesFast, kOneKey, "stream", "Removes entries"}, commands::xdel},
-    {{"XGROUP", -2, kWrites, kSecondWord, "stream", "Creates, sets or removes consumer groups and their consumers"}, commands::xgroup, outlooks::stream_subcommand},
-    {{"XINFO", -2, kReads, kSecondWord, "stream", "Describes a stream, its groups or their consumers"}, commands::xinfo, outlooks::stream_subcommand},
+    {{"XGROUP", -2, kWrites, kSecondWord, "stream", "Creates, sets or removes consumer groups and their consumers"}, commands::xgroup, outlooks::subcommand},
+    {{"XINFO", -2, kReads, kSecondWord, "stream", "Describes a stream, its groups or their consumers"}, commands::xinfo, outlooks::subcommand},
     {{"XLEN", 2, kReadsFast, kOneKey, "stream", "Counts the entries"}, commands::xlen},
     {{"XPENDING", -3, kReads, kOneKey, "stream", "The entries that a group has read and not acknowledged"}, commands::xpending},
     {{"XRANGE", -4, kReads, kOneKey, "stream", "Reads a range of ids"}, commands::xrange},
@@ -219,8 +223,8 @@ std::vector<size_t> CommandFacts::keys_in(const Arguments& arguments) const {
   }
   if (keys.count_at == 0) return places;
   const int64_t count = parse_integer(arguments[keys.count_at]).value_or(0);
-  for (int64_t i = 1; i <= count && count < size - keys.count_at; ++i)
-    places.push_back(keys.count_at + i);
+  for (int64_t i = 0; i < count && count <= (size - keys.count_at - 1) / keys.counted_step; ++i)
+    places.push_back(keys.count_at + 1 + i * keys.counted_step);
   return places;
 }
 

@@ -19,6 +19,7 @@ struct KeyPlaces {
   int last = 0;   // negative: counted from the end
   int step = 0;
   int count_at = 0;             // this word says how many further keys follow it; 0: none does
+  int counted_step = 1;         // from one of those to the next
   bool follow_streams = false;  // they are the first half of the words behind STREAMS
 
   bool are_movable() const { return count_at != 0 || follow_streams; }

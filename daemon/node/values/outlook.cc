@@ -105,6 +105,12 @@ Outlook mset(const Arguments& arguments) {
   return {.value = arguments.size() == 3 ? arguments[2] : std::string_view(), .replaces = true};
 }
 
+Outlook msetex(const Arguments& arguments) {
+  const auto options = read_words(arguments, commands::msetex_options);
+  return {.error = error_in(options),
+          .replaces = options && options->condition == commands::SetOptions::Condition::kAlways};
+}
+
 Outlook set(const Arguments& arguments) {
   if (arguments.size() == 3) return {.value = arguments[2], .replaces = true, .is_blind_set = true};
   return of_set(read_words(arguments, commands::set_options), arguments[2]);
@@ -119,7 +125,7 @@ Outlook setrange(const Arguments& arguments) {
           .value = arguments[3]};
 }
 
-Outlook stream_subcommand(const Arguments& arguments) {
+Outlook subcommand(const Arguments& arguments) {
   return {.error = commands::flaw_of_subcommand(arguments), .is_refused = true};
 }
 

@@ -48,10 +48,11 @@ Outlook getex(const Arguments& arguments);
 Outlook incr(const Arguments& arguments);
 Outlook incrbyfloat(const Arguments& arguments);
 Outlook mset(const Arguments& arguments);
+Outlook msetex(const Arguments& arguments);
 Outlook set(const Arguments& arguments);
 Outlook setex(const Arguments& arguments);
 Outlook setrange(const Arguments& arguments);
-Outlook stream_subcommand(const Arguments& arguments);
+Outlook subcommand(const Arguments& arguments);
 Outlook takes_elements(const Arguments& arguments);
 Outlook xread(const Arguments& arguments);
 

@@ -118,7 +118,7 @@ void write_key_specs(const Command& command, ReplyWriter& writer) {
     begin_spec(keys.count_at, "keynum");
     field("keynumidx", 0);
     field("firstkey", 1);
-    field("keystep", 1);
+    field("keystep", keys.counted_step);
   }
 }
 

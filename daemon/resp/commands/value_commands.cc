@@ -111,8 +111,9 @@ void request_read(const Command& command, const Arguments& arguments, std::strin
                  .caller = {.protocol = connection.protocol, .random = next_seed(connection)}};
 }
 
-// Only the Node has those of a large collection.
-bool may_need_pages(const Command& command) {
+// Only the Node has the pages of a large collection, and threads for long work.
+bool needs_node(const Command& command) {
+  if (command.name == "LCS") return true;
   if (command.group == "keyspace")
     return command.name.starts_with("SORT") || command.name == "MEMORY";
   return command.group != "string" && command.group != "bitmap" && command.group != "hyperloglog";
@@ -163,7 +164,7 @@ void request_command(const Command& command, const Arguments& arguments, node::L
   action.step = {value_bytes, outlook.replaces, outlook.reveals};
   const bool reads = command.reads() || outlook.only_reads;
   const bool is_single_read = is_alone && reads && keys->only;
-  if (is_single_read && !may_need_pages(command))
+  if (is_single_read && !needs_node(command))
     return request_read(command, arguments, *keys->only, connection, action);
   const bool writes = command.writes() && !reads;
   pb::AtomicStep& step =

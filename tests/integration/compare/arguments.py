@@ -66,6 +66,14 @@ class Arguments:
         self.key_count = self.random.randint(1, 3)
         return [self.pick([str(self.key_count)], ["0", "-1", "1", "9", "abc", MAX])] + [self.key() for _ in range(self.key_count)]
 
+    def counted_pairs(self):
+        count, *keys = self.counted_keys()
+        return [count, *(word for key in keys for word in (key, *self.values_of("value")))]
+
+    def letters(self):
+        """Two such strings have many common subsequences of one length."""
+        return "".join(self.random.choices("abc", k=self.random.randrange(30)))
+
     def weights(self):
         return [self.pick(["1", "2", "-1", "0", "0.5"], _EDGE_FLOATS) for _ in range(self.key_count)]
 

@@ -26,7 +26,9 @@ def _agree(call, wanted, got):
     if call.name in ("XINFO", "XPENDING"):
         wanted, got = (_without_times(known_differences.without_radix_tree(reply)) for reply in (wanted, got))
     wanted, got = (known_differences.with_torcs_scores(call, reply) for reply in (known_differences.with_escaped_names(wanted), got))
-    return known_differences.has_other_words(wanted, got) or known_differences.in_order(call, wanted) == known_differences.in_order(call, got)
+    return (known_differences.has_other_words(wanted, got)
+            or known_differences.is_same_object(call, wanted, got)
+            or known_differences.in_order(call, wanted) == known_differences.in_order(call, got))
 
 
 def _without_times(reply):

@@ -8,6 +8,7 @@ SENTENCES = []
 _VALUE_BYTES_MAX = 16 << 20
 _REDIS_VALUE_BYTES_MAX = 512 << 20
 _GIVE_SCORES = ("ZSCAN", "ZSCORE", "ZMSCORE", "ZINCRBY", "ZPOPMIN", "ZPOPMAX", "ZMPOP", "BZPOPMIN", "BZPOPMAX", "BZMPOP")
+_ENCODINGS = [{b"int", b"embstr", b"raw"}, {b"listpack", b"quicklist"}, {b"listpack", b"skiplist"}, {b"listpack", b"intset", b"hashtable"}]
 BLOCKING_POPS = ("BLPOP", "BRPOP", "BLMOVE", "BRPOPLPUSH", "BLMPOP", "BZPOPMIN", "BZPOPMAX", "BZMPOP")
 
 
@@ -102,6 +103,8 @@ def with_escaped_names(wanted):
 def with_sorted_maps(call, reply):
     if not call.has_lua_maps:
         return reply
+    if call.name == "LCS":
+        return _sorted(reply, 2)
     if call.name == "XINFO":
         return _sorted_info(reply) if call.words[1].upper() == "STREAM" else _sorted_infos(reply)
     return _sorted(reply, 2) if call.name in ("XREAD", "XREADGROUP") else reply
@@ -110,6 +113,17 @@ def with_sorted_maps(call, reply):
 @known("`SORT` with `BY` and `ALPHA` may put elements of equal weight in another order, and so may `BY nosort` those of a set.")
 def _has_open_order(call):
     return call.name in ("SORT", "SORT_RO") and call.has_option("BY") and (call.has_option("ALPHA") or ":set" in call.words[1])
+
+
+@known("`OBJECT ENCODING` has Valkey's names, but tells whether torc stores a value as small or as large. `IDLETIME` is always 0.")
+def is_same_object(call, wanted, got):
+    if call.name != "OBJECT" or wanted.kind != got.kind:
+        return False
+    if wanted.kind == "$":
+        return any({wanted.value, got.value} <= names for names in _ENCODINGS)
+    if wanted.kind == ":":
+        return call.words[1].upper() == "IDLETIME" and got.value == b"0"
+    return all(reply.is_error(b"ERR An LFU maxmemory policy is not selected") for reply in (wanted, got))
 
 
 # scripts.txt has no script that does.

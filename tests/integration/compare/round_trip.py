@@ -27,7 +27,7 @@ LATER_FORMS = {
     "stream": ["(XACKDEL key group | XDELEX key) [KEEPREF | DELREF | ACKED] IDS 1 id", "XNACK key group (SILENT | FAIL) IDS 1 id",
                "XTRIM key MAXLEN count (DELREF | ACKED)"],
     "hash": ["HGETDEL key FIELDS 1 member", "HSETEX key FIELDS 1 member value"],
-    "string": ["DELEX key [IFNE value]", "MSETEX 1 key value [EX seconds]", "INCREX key"],
+    "string": ["DELEX key [IFNE value]", "INCREX key"],
 }
 CAUSAL_FORMS = ["TORC.SETV key value [{AND value}]"] * 4 + ["PEXPIREAT key at_millis", "PERSIST key", "DEL key"]
 DEALT = {**grammar.BY_TYPE, "stream": grammar.BY_TYPE["stream"] + STREAM_FORMS * 2, "causal": CAUSAL_FORMS}

@@ -19,11 +19,15 @@ void incr(Call& call);
 void incrbyfloat(Call& call);
 void mget(Call& call);
 void mset(Call& call);
+void msetex(Call& call);
 void setex(Call& call);
 void set(Call& call);
 void setnx(Call& call);
 void setrange(Call& call);
 void strlen(Call& call);
+
+// lcs_command.cc
+void lcs(Call& call);
 
 // bit_commands.cc
 void bitcount(Call& call);
@@ -46,6 +50,7 @@ void exists(Call& call);
 void expire(Call& call);
 void ttl(Call& call);
 void memory(Call& call);
+void object(Call& call);
 void rename(Call& call);
 void type(Call& call);
 void echo(Call& call);

@@ -1,6 +1,7 @@
 #include "daemon/node/values/types/helpers.h"
 
 #include <algorithm>
+#include <array>
 #include <numeric>
 #include <utility>
 
@@ -42,6 +43,38 @@ Elements words_from(const Call& call, size_t first) {
   words.reserve(call.size() - first);
   for (size_t i = first; i < call.size(); ++i) words.push_back(call[i]);
   return words;
+}
+
+std::string quoted_name(std::string_view name) {
+  constexpr size_t kQuotedBytesMax = 128;
+  return "'" + escaped(name, kQuotedBytesMax) + "'";
+}
+
+std::string flaw_of_subcommand(const Arguments& arguments) {
+  struct Subcommand {
+    std::string_view command;
+    std::string_view name;
+    size_t words_min;
+    size_t words_max;
+  };
+  constexpr auto kSubcommands = std::to_array<Subcommand>({{"OBJECT", "ENCODING", 3, 3}, {"OBJECT", "FREQ", 3, 3}, {"OBJECT", "IDLETIME", 3, 3}, {"OBJECT", "REFCOUNT", 3, 3}, {"XGROUP", "CREATE", 5, SIZE_MAX},
+                                                           {"XGROUP", "SETID", 5, SIZE_MAX},
+                                                           {"XGROUP", "DESTROY", 4, 4},
+                                                           {"XGROUP", "CREATECONSUMER", 5, 5},
+                                                           {"XGROUP", "DELCONSUMER", 5, 5},
+                                                           {"XINFO", "STREAM", 3, SIZE_MAX},
+                                                           {"XINFO", "GROUPS", 3, 3},
+                                                           {"XINFO", "CONSUMERS", 4, 4}});
+  std::string known;
+  for (const auto& [command, name, words_min, words_max] : kSubcommands) {
+    if (!equals_word(arguments[0], command)) continue;
+    known.append(" ").append(name);
+    if (!equals_word(arguments[1], name)) continue;
+    if (words_min <= arguments.size() && arguments.size() <= words_max) return {};
+    return "ERR wrong number of arguments for '" + lower_case(command) + "|" + lower_case(name) +
+           "' command";
+  }
+  return "ERR unknown subcommand " + quoted_name(arguments[1]) + ": torc knows" + known;
 }
 
 std::vector<size_t> pick_at_random(Call& call, int64_t count, size_t size) {

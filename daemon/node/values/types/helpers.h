@@ -4,6 +4,7 @@
 #include <bit>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <unordered_map>
 #include <vector>
@@ -51,6 +52,12 @@ inline uint64_t work_to_sort(size_t count) {
 
 // The words from number `first` on.
 Elements words_from(const Call& call, size_t first);
+
+// A name as an error shows it.
+std::string quoted_name(std::string_view name);
+// Of OBJECT, XGROUP and XINFO: the error if the subcommand is unknown, or takes another number of
+// words.
+std::string flaw_of_subcommand(const Arguments& arguments);
 
 // So many different positions of `size`, or all; with a negative count, that many which may repeat.
 std::vector<size_t> pick_at_random(Call& call, int64_t count, size_t size);

@@ -22,6 +22,20 @@ bool may_expire(const ExpireOptions& options, uint64_t before, uint64_t after) {
   return !options.if_earlier || after - 1 < before - 1;
 }
 
+// The name of Valkey's nearest form. REQUIRES: it has a value.
+std::string_view encoding_of(const AtomicState& state) {
+  constexpr size_t kEmbeddedBytesMax = 44;
+  const std::string& value = *state.value;
+  if (state.type == ValueType::kStream) return "stream";
+  if (!storage::is_collection(state.type)) {
+    if (value.size() > kEmbeddedBytesMax || state.type == ValueType::kCausal) return "raw";
+    return parse_integer(value) ? "int" : "embstr";
+  }
+  if (!storage::is_root(value)) return "listpack";
+  if (state.type == ValueType::kList) return "quicklist";
+  return state.type == ValueType::kSortedSet ? "skiplist" : "hashtable";
+}
+
 }  // namespace
 
 void del(Call& call) {
@@ -114,6 +128,19 @@ void memory(Call& call) {
   }
   if (!call.exists(2)) return call.reply.null();
   call.show_count(call[2].size() + StoredCollection::stored_bytes(call, 2));
+}
+
+void object(Call& call) {
+  if (const std::string flaw = flaw_of_subcommand(call.arguments); !flaw.empty())
+    return call.fail(flaw);
+  if (!call.exists(2)) return call.reply.null();
+  if (call.is(1, "ENCODING")) return call.show(encoding_of(call.key(2).state));
+  if (call.is(1, "FREQ")) {
+    return call.fail(
+        "ERR An LFU maxmemory policy is not selected, access frequency not tracked. torc evicts "
+        "nothing: TORC.HOTKEYS names the keys that are used most");
+  }
+  call.reply.integer(call.is(1, "REFCOUNT") ? 1 : 0);
 }
 
 void echo(Call& call) {

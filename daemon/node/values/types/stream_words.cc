@@ -1,7 +1,6 @@
 #include "daemon/node/values/types/stream_words.h"
 
 #include <algorithm>
-#include <array>
 
 #include "daemon/input/number.h"
 #include "daemon/node/values/types/blocking_pops.h"
@@ -57,38 +56,6 @@ StreamId lower_bound_at(Call& call, size_t i) {
 
 StreamId upper_bound_at(Call& call, size_t i) {
   return bound_at(call, i, true);
-}
-
-std::string quoted_name(std::string_view name) {
-  constexpr size_t kQuotedBytesMax = 128;
-  return "'" + escaped(name, kQuotedBytesMax) + "'";
-}
-
-std::string flaw_of_subcommand(const Arguments& arguments) {
-  struct Subcommand {
-    std::string_view command;
-    std::string_view name;
-    size_t words_min;
-    size_t words_max;
-  };
-  constexpr auto kSubcommands = std::to_array<Subcommand>({{"XGROUP", "CREATE", 5, SIZE_MAX},
-                                                           {"XGROUP", "SETID", 5, SIZE_MAX},
-                                                           {"XGROUP", "DESTROY", 4, 4},
-                                                           {"XGROUP", "CREATECONSUMER", 5, 5},
-                                                           {"XGROUP", "DELCONSUMER", 5, 5},
-                                                           {"XINFO", "STREAM", 3, SIZE_MAX},
-                                                           {"XINFO", "GROUPS", 3, 3},
-                                                           {"XINFO", "CONSUMERS", 4, 4}});
-  std::string known;
-  for (const auto& [command, name, words_min, words_max] : kSubcommands) {
-    if (!equals_word(arguments[0], command)) continue;
-    known.append(" ").append(name);
-    if (!equals_word(arguments[1], name)) continue;
-    if (words_min <= arguments.size() && arguments.size() <= words_max) return {};
-    return "ERR wrong number of arguments for '" + lower_case(command) + "|" + lower_case(name) +
-           "' command";
-  }
-  return "ERR unknown subcommand " + quoted_name(arguments[1]) + ": torc knows" + known;
 }
 
 void fail_subcommand(Call& call) {

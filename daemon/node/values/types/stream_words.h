@@ -23,13 +23,10 @@ StreamId id_at(Call& call, size_t i);
 StreamId lower_bound_at(Call& call, size_t i);
 StreamId upper_bound_at(Call& call, size_t i);
 
-// Of XGROUP and XINFO: the error if the subcommand is unknown, or takes another number of words.
-std::string flaw_of_subcommand(const Arguments& arguments);
+// Of XGROUP and XINFO.
 void fail_subcommand(Call& call);
 // Of the group in word 3, at the key in word 2.
 void fail_no_group(Call& call);
-// A name as an error shows it.
-std::string quoted_name(std::string_view name);
 
 // The words of XREAD and XREADGROUP that are keys; as many ids follow. Empty if they are wrong.
 Range stream_keys_in(const Arguments& arguments);

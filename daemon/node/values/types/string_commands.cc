@@ -58,6 +58,22 @@ bool set_string(Call& call, const SetOptions& options) {
   return true;
 }
 
+// These words are keys, each with its value. All are set, or none if the condition fails for one.
+bool set_pairs(Call& call, Range pairs, const SetOptions& options) {
+  using enum SetOptions::Condition;
+  for (size_t i = pairs.begin; i < pairs.end; i += 2) {
+    if (options.condition == (call.exists(i) ? kAbsent : kPresent)) return false;
+    if (call.key(i).state.type == ValueType::kCausal) call.fail(kOverwritesCausalKey);
+    if (call[i + 1].size() > kValueBytesMax) call.fail("TOOBIG a value has at most 16 MiB");
+  }
+  for (size_t i = pairs.begin; i < pairs.end && !call.failed(); i += 2) {
+    Key& key = call.key(i);
+    call.put(key, {std::string(call[i + 1]), key.state.expires_at_ms});
+    if (!options.keeps_expiry) set_expiry(key, options.expiry, call.keyspace);
+  }
+  return true;
+}
+
 }  // namespace
 
 void get(Call& call) {
@@ -103,15 +119,18 @@ void setnx(Call& call) {
 }
 
 void mset(Call& call) {
+  using enum SetOptions::Condition;
   if (call.size() % 2 == 0) return call.fail_arity();
   const bool only_new = call.is(0, "MSETNX");
-  for (size_t i = 1; i < call.size(); i += 2) {
-    if (only_new && call.exists(i)) return call.reply.integer(0);
-    if (call.key(i).state.type == ValueType::kCausal) call.fail(kOverwritesCausalKey);
-    if (call[i + 1].size() > kValueBytesMax) call.fail("TOOBIG a value has at most 16 MiB");
-  }
-  for (size_t i = 1; i < call.size(); i += 2) call.put(i, {.value = std::string(call[i + 1])});
-  only_new ? call.reply.integer(1) : call.reply.simple("OK");
+  const bool is_set = set_pairs(call, {1, call.size()}, {.condition = only_new ? kAbsent : kAlways});
+  only_new ? call.reply.integer(is_set ? 1 : 0) : call.reply.simple("OK");
+}
+
+void msetex(Call& call) {
+  const SetOptions options = msetex_options(call);
+  if (call.failed()) return;
+  const Range pairs{2, 2 + 2 * static_cast<size_t>(call.integer(1))};
+  call.reply.integer(set_pairs(call, pairs, options) ? 1 : 0);
 }
 
 void getset(Call& call) {

@@ -58,12 +58,12 @@ bool take_condition(const Call& call, size_t& i, SetOptions& options) {
   return true;
 }
 
-}  // namespace
-
-SetOptions set_options(Call& call) {
-  SetOptions options{.value = call[2]};
+// From word `first` on.
+SetOptions set_options_from(Call& call, size_t first) {
+  SetOptions options;
   ExpiryOption expiry;
-  for (size_t i = 3; i < call.size() && !call.failed(); ++i) {
+  for (size_t i = first; i < call.size() && !call.failed(); ++i) {
+    if ((call.is(i, "GET") || call.is(i, "IFEQ")) && !call.is(0, "SET")) call.fail(kSyntaxError);
     if (call.is(i, "GET")) {
       options.answers_former = true;
     } else if (!take_condition(call, i, options) &&
@@ -74,6 +74,22 @@ SetOptions set_options(Call& call) {
   options.keeps_expiry = expiry.word == "KEEPTTL";
   options.expiry = expiry.expiry(call);
   return options;
+}
+
+}  // namespace
+
+SetOptions set_options(Call& call) {
+  SetOptions options = set_options_from(call, 3);
+  options.value = call[2];
+  return options;
+}
+
+SetOptions msetex_options(Call& call) {
+  constexpr const char* kWrongCount = "ERR invalid numkeys value or out of range";
+  const size_t count = call.at_least(1, 1, kWrongCount);
+  if (count > INT32_MAX) call.fail(kWrongCount);
+  if (count > (call.size() - 2) / 2) call.fail(kSyntaxError);
+  return set_options_from(call, 2 + 2 * count);
 }
 
 SetOptions setex_options(Call& call) {

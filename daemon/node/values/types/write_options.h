@@ -32,6 +32,7 @@ struct ExpireOptions {
 
 SetOptions set_options(Call& call);        // SET
 SetOptions setex_options(Call& call);      // SETEX PSETEX
+SetOptions msetex_options(Call& call);     // MSETEX; without a value
 ExpireOptions expire_options(Call& call);  // EXPIRE PEXPIRE EXPIREAT PEXPIREAT
 Expiry getex_expiry(Call& call);           // GETEX with options
 int64_t increment_of(Call& call);          // INCR DECR INCRBY DECRBY

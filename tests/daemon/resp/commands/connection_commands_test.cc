@@ -56,10 +56,6 @@ TEST_CASE("connection: commands that torc cannot have are refused with the reaso
   Talk talk;
   CHECK(talk.say({"swapdb", "0", "1"}) ==
         "-ERR 'SWAPDB' would have to move all keys of two databases at one moment\r\n");
-  for (const std::string name : {"OBJECT", "LCS"}) {
-    CHECK(talk.say({name, "x"}) ==
-          "-ERR '" + name + "' is not available in this version of torc\r\n");
-  }
 }
 
 TEST_CASE("connection: TIME is seconds and the microseconds beyond them") {
