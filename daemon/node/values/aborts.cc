@@ -21,9 +21,8 @@ bool is_in_scripts_of_redis(std::string_view command) {
   // Those without the flag "noscript" in its answer to COMMAND.
   // clang-format off
   constexpr auto kNames = std::to_array<std::string_view>({
-      "ASKING", "CLUSTER", "COMMAND", "DBSIZE", "DUMP", "FLUSHALL", "FLUSHDB", "GEOADD", "GEODIST",
-      "GEOHASH", "GEOPOS", "GEORADIUS", "GEORADIUSBYMEMBER", "GEORADIUSBYMEMBER_RO", "GEORADIUS_RO",
-      "GEOSEARCH", "GEOSEARCHSTORE", "INFO", "KEYS", "LASTSAVE", "LOLWUT", "MIGRATE",
+      "ASKING", "CLUSTER", "COMMAND", "DBSIZE", "DUMP", "FLUSHALL", "FLUSHDB", "INFO", "KEYS",
+      "LASTSAVE", "LOLWUT", "MIGRATE",
       "PFDEBUG", "PFSELFTEST", "PUBSUB", "RANDOMKEY", "READONLY", "READWRITE", "RESTORE",
       "RESTORE-ASKING", "SCAN", "SLOWLOG", "SWAPDB"});
   // clang-format on

@@ -85,6 +85,13 @@ Outlook expire(const Arguments& arguments) {
   return {.error = error_in(read_words(arguments, commands::expire_options))};
 }
 
+Outlook georadius(const Arguments& arguments) {
+  bool may_store = false;
+  for (size_t i = 5; i < arguments.size(); ++i)
+    may_store |= equals_word(arguments[i], "STORE") || equals_word(arguments[i], "STOREDIST");
+  return {.only_reads = !may_store, .reveals = !may_store};
+}
+
 Outlook getex(const Arguments& arguments) {
   if (arguments.size() == 2) return {.only_reads = true, .reveals = true};
   return {.error = error_in(read_words(arguments, commands::getex_expiry)),

@@ -44,6 +44,7 @@ Outlook brings_value(const Arguments& arguments);  // as its third word
 Outlook del(const Arguments& arguments);
 Outlook exchange(const Arguments& arguments);
 Outlook expire(const Arguments& arguments);
+Outlook georadius(const Arguments& arguments);
 Outlook getex(const Arguments& arguments);
 Outlook incr(const Arguments& arguments);
 Outlook incrbyfloat(const Arguments& arguments);

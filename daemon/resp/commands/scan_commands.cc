@@ -44,7 +44,8 @@ void begin_scan(const Arguments& arguments, bool is_exhaustive, Connection& conn
       const bool is_causal = equals_word(arguments[i + 1], "CAUSAL");
       request.type = storage::type_named(lower_case(arguments[i + 1]));
       if (!is_causal && !request.type)
-        return answer_error("ERR unknown type name '" + escaped(arguments[i + 1], 64) + "'", action);
+        return answer_error("ERR unknown type name '" + escaped(arguments[i + 1], 64) + "'",
+                            action);
       request.wanted = is_causal ? node::ValueKind::kCausal : node::ValueKind::kPlain;
     } else if (has_value && equals_word(arguments[i], "DB") &&
                equals_word(arguments[i + 1], "ALL")) {

@@ -1,5 +1,7 @@
 """Random arguments: mostly usual ones, that meet each other often, and now and then one from the edge."""
 
+from random import Random
+
 MAX, MIN = str(2**63 - 1), str(-(2**63))
 NO_INTEGERS = ["", "abc", "1.5", " 1", "1 ", "+1", "01", "-0", "1e2", "0x10", "inf", "nan", str(2**63), str(-(2**63) - 1)]
 _EDGE_INTEGERS = [MAX, MIN, str(2**63 - 2), str(1 - 2**63), str(2**31), str(-(2**31) - 1), str(2**32), *NO_INTEGERS]
@@ -14,6 +16,9 @@ _EDGE_IDS = ["0", "0-0", "-", "+", "$", ">", "", "abc", "1-", "-1", "1-2-3", "01
 _CACHED = _SPARSE[:8] + "\x07" + "\x00" * 7
 _MALFORMED_COUNTERS = ["", "HYLL", _SPARSE, _DENSE, _CACHED, "hyll" + _SPARSE[4:] + "\x7f\xff", "HYLL\x02" + _SPARSE[5:] + "\x7f\xff",
                        _SPARSE + "\x7f\xfe", _SPARSE + "\x7f\xfe\x83", _SPARSE + "\x7f\xff\x00", _DENSE + "\x00" * 12289]
+# Also where the map ends: at the date line, and in the far north.
+_REGIONS = [(13.4, 52.5), (0, 0), (-58.4, -34.6), (180, -17), (20, 79)]
+_METERS = {"m": 1, "km": 1000, "FT": 0.3048, "mi": 1609.34}
 
 # For each kind, the usual values and the rare ones.
 _POOLS = {
@@ -33,6 +38,7 @@ _POOLS = {
     "glob": (["*", "a*", "?", "[a-c]", "[^a]*", "*b", "1*"], ["", "\\a", "[", "[c-a]", "**?", "nothing"]),
     "timeout": (["0.01", "0.001"], ["-1", "abc", "", "nan", "1e-2"]),
     "block": (["1", "10"], ["-1", "abc", "1.5"]),
+    "unit": (list(_METERS), ["", "yd"]),
     "group": (["g"] * 5 + ["h"], ["", "\xff"]),
     "consumer": (["ann", "bob", "an"], ["", "\xff"]),
     "idle": (["0", "0", "0", "100000000"], ["-1", "abc"]),
@@ -48,6 +54,7 @@ class Arguments:
         # Numbers alone can be sorted without ALPHA, and Redis keeps sets of them in another way.
         self.members = random.choice([_WORDS, _NUMBERS, _WORDS[:4] + _NUMBERS[:4]])
         self.key_count = 1
+        self.region, self.degrees = random.choice(_REGIONS), random.choice([0.001, 0.1, 5])
 
     def values_of(self, kind):
         value = self.pick(*_POOLS[kind]) if kind in _POOLS else getattr(self, kind)()
@@ -116,6 +123,36 @@ class Arguments:
         """Of SORT. The members 1 and 2 name keys."""
         stem = self.random.choice(self.keys)[:-1]
         return self.pick([stem + "*", f"{stem}*->{self.member()}", "#", "nosort"], [stem + "*->", stem + "**", ""])
+
+    def _near_region(self, random):
+        longitude, latitude = (centre + random.uniform(-1, 1) * self.degrees for centre in self.region)
+        return [f"{(longitude + 180) % 360 - 180:.7f}", f"{latitude:.7f}"]
+
+    def position(self):
+        return self.pick([self._near_region(self.random)], [["181", "0"], ["0", "-85.06"], ["abc", "1"], ["1", "nan"], ["inf", "1"]])
+
+    def place(self):
+        """A member has one of three positions, which no other has."""
+        member = self.member()
+        own = self._near_region(Random(f"{member} {self.random.randrange(3)}"))
+        return [*(own if self.random.random() < 0.98 else self.position()), member]
+
+    def _lengths(self, count, degrees):
+        unit = self.pick(*_POOLS["unit"])
+        usual = [f"{self.random.uniform(0, degrees) * 111_000 / _METERS.get(unit, 1):.3f}" for _ in range(count)]
+        return [*(self.pick([length], ["0", "-1", "abc", "", "30000"]) for length in usual), unit]
+
+    def radius(self):
+        return self._lengths(1, 2 * self.degrees)
+
+    def box(self):
+        return self._lengths(2, 4 * self.degrees)
+
+    def polygon(self):
+        """On one side of the date line."""
+        corners = [self._near_region(self.random) for _ in range(self.random.randint(3, 7))]
+        words = [word for longitude, latitude in corners for word in (longitude.lstrip("-") if self.region[0] == 180 else longitude, latitude)]
+        return [self.pick([str(len(corners))], ["2", "-1", "9", "abc", MAX]), *words]
 
     def id(self):
         return self.pick(["1", "1-0", "1-1", "1-2", "1-3", "1-5", "2", "2-1"], _EDGE_IDS)

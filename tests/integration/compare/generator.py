@@ -31,7 +31,7 @@ def _may_wait_for_long(call):
 
 def needs_care(call):
     """Something must be done before or after it."""
-    return (is_lexical(call) or call.name == "XSETID"
+    return (is_lexical(call) or call.name == "XSETID" or known_differences.is_ordered_search(call)
             or known_differences.is_random_pick(call) or known_differences.may_write_in_redis_alone(call))
 
 

@@ -16,6 +16,9 @@ _SORT = f"(SORT | SORT_RO) key {_LIMIT} [ASC | DESC] [ALPHA | ALPHA]"
 _SORT_BY = f"(SORT | SORT_RO) key [BY pattern] {_LIMIT} [{{GET pattern}}] [DESC] [ALPHA] [STORE key]"
 _TRIM = "(MAXLEN [= | ~] count | MINID [= | ~] id) [LIMIT count]"
 _NEW_ENTRY = "new_id {member value}"
+_AREA = "((FROMMEMBER member | FROMLONLAT position) (BYRADIUS radius | BYBOX box) | BYPOLYGON polygon)"
+_NEAREST = "[ASC | DESC] [COUNT count | COUNT count ANY]"
+_DETAILS = "[WITHCOORD] [WITHDIST] [WITHHASH]"
 
 # What gives a key some content.
 FILLERS = {
@@ -26,6 +29,7 @@ FILLERS = {
     "list": "RPUSH key {member} {member} {member}",
     "set": "SADD key {member} {member} {member}",
     "zset": "ZADD key {score member} {score member} {score member}",
+    "geo": "GEOADD key {place} {place} {place} {place}",
     "stream": "XGROUP CREATE key group 0 MKSTREAM",
 }
 
@@ -157,6 +161,16 @@ BY_TYPE = {
         "ZINTERCARD counted_keys [LIMIT count]",
         _SORT,
         _SORT_BY,
+    ],
+    "geo": [
+        *["GEOADD key [NX | XX] [CH] {place}"] * 2,
+        "GEODIST key member member [unit]",
+        "(GEOPOS | GEOHASH) key [{member} | {member}]",
+        *[f"GEOSEARCH key {_AREA} {_NEAREST} {_DETAILS}"] * 4,
+        *[f"GEOSEARCHSTORE key key {_AREA} {_NEAREST} [STOREDIST]"] * 2,
+        f"(GEORADIUS key position | GEORADIUS_RO key position | GEORADIUSBYMEMBER key member | GEORADIUSBYMEMBER_RO key member) radius {_NEAREST} {_DETAILS}",
+        f"(GEORADIUS key position | GEORADIUSBYMEMBER key member) radius {_NEAREST} (STORE | STOREDIST) key",
+        "ZRANGE key index index WITHSCORES",
     ],
     "stream": [
         *[f"XADD key {_NEW_ENTRY}"] * 6,

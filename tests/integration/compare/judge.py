@@ -22,10 +22,10 @@ def _agree(call, wanted, got):
         one, other = int(wanted.value), int(got.value)
         # Lua's numbers are doubles, which round the latest times.
         return min(one, other) >= 0 and abs(one - other) <= _SLACK[call.name] + (one >> 52)
-    wanted, got = (known_differences.with_sorted_maps(call, reply) for reply in (wanted, got))
+    wanted, got = (known_differences.with_open_places(call, known_differences.with_sorted_maps(call, reply)) for reply in (wanted, got))
     if call.name in ("XINFO", "XPENDING"):
         wanted, got = (_without_times(known_differences.without_radix_tree(reply)) for reply in (wanted, got))
-    wanted, got = (known_differences.with_torcs_scores(call, reply) for reply in (known_differences.with_escaped_names(wanted), got))
+    wanted = known_differences.with_torcs_scores(call, known_differences.with_escaped_names(call, wanted), got)
     return (known_differences.has_other_words(wanted, got)
             or known_differences.is_same_object(call, wanted, got)
             or known_differences.in_order(call, wanted) == known_differences.in_order(call, got))
@@ -51,9 +51,7 @@ def is_fair_pick(call, wanted, got, content):
     if call.has_option("WITHVALUES", "WITHSCORES"):
         picked, values = picked[::2], picked[1::2]
         stored = [content.get(member) for member in picked]
-        if call.name == "ZRANDMEMBER":
-            values, stored = ([known_differences.plain_score(text or b"") for text in texts] for texts in (values, stored))
-        if values != stored:
+        if not (all(map(known_differences.is_same_score, stored, values)) if call.name == "ZRANDMEMBER" else values == stored):
             return False
     may_repeat = (call.integer_at(2) or 0) < 0
     return all(member in content for member in picked) and (may_repeat or len(set(picked)) == len(picked))

@@ -69,10 +69,22 @@ def may_write_in_redis_alone(call):
     return (call.name == "PFCOUNT" and len(call.words) == 2) or (call.name == "PFADD" and len(call.words) > 5)
 
 
-@known("A score of -0 becomes 0. Of a score with 16 digits or more, the last ones can differ, but it is the same number.")
-def with_torcs_scores(call, reply):
+@known("A score of -0 becomes 0. Where Valkey writes a score with 16 digits or more, torc may write the same number with others.")
+def with_torcs_scores(call, wanted, got):
     has_scores = call.name in _GIVE_SCORES or call.has_option("WITHSCORES", "WITHSCORE") or (call.name == "ZADD" and call.has_option("INCR"))
-    return _with_plain_scores(reply) if has_scores else reply
+    if not has_scores:
+        return wanted
+    if wanted.has_elements():
+        return Reply(wanted.kind, tuple(with_torcs_scores(call, one, got) for one in wanted.value))
+    texts = got.texts()
+    return wanted if wanted.value in texts else next((Reply(wanted.kind, one) for one in texts if is_same_score(wanted.value, one)), wanted)
+
+
+def is_same_score(wanted, got):
+    if wanted == got or (wanted, got) == (b"-0", b"0"):
+        return True
+    are_numbers = all(text and re.fullmatch(rb"-?[0-9]+(\.[0-9]+)?(e[-+][0-9]+)?", text) for text in (wanted, got))
+    return are_numbers and len(wanted) >= 16 and float(wanted) == float(got)
 
 
 @known("The errors for an unknown subcommand, a command that scripts do not have, and a stream's last id have other words.")
@@ -92,9 +104,11 @@ def without_radix_tree(reply):
     return _with_zero_behind(reply, (b"radix-tree-keys", b"radix-tree-nodes", b"idle", b"inactive", b"seen-time", b"active-time"))
 
 
-@known(r"`NOGROUP` errors write the bytes of a name that are not printable ASCII as `\xff`.")
-def with_escaped_names(wanted):
-    if not wanted.is_error(b"NOGROUP"):
+@known(r"Errors write the bytes of a group's or member's name that are not printable ASCII as `\xff`.")
+def with_escaped_names(call, wanted):
+    if wanted.is_error(b"ERR member z ") and "z\x00z" in call.words:  # Valkey ends the name at its zero
+        wanted = Reply(wanted.kind, wanted.value.replace(b"z", b"z\x00z"))
+    if not wanted.is_error(b"NOGROUP", b"ERR member "):
         return wanted
     return Reply(wanted.kind, re.sub(rb"[^ -~]", lambda match: b"\\x%02x" % match[0][0], wanted.value))
 
@@ -115,6 +129,27 @@ def _has_open_order(call):
     return call.name in ("SORT", "SORT_RO") and call.has_option("BY") and (call.has_option("ALPHA") or ":set" in call.words[1])
 
 
+@known("A geo search may order otherwise without `ASC`, `DESC` or `COUNT`, and at equal distances. `ANY` picks other members.")
+def is_geo_search(call):
+    return call.name.startswith(("GEOSEARCH", "GEORADIUS"))
+
+
+def is_ordered_search(call):
+    return is_geo_search(call) and call.has_option("ASC", "DESC", "COUNT")
+
+
+def with_open_places(call, reply):
+    if not is_geo_search(call) or not reply.has_elements():
+        return reply
+    if call.has_option("ANY"):
+        return Reply(reply.kind, (Reply("_", b""),) * len(reply.value))
+    return reply if is_ordered_search(call) else _sorted(reply, 1)
+
+
+def _stores_any_places(call):
+    return is_geo_search(call) and call.has_option("ANY") and (call.name == "GEOSEARCHSTORE" or call.has_option("STORE", "STOREDIST"))
+
+
 @known("`OBJECT ENCODING` has Valkey's names, but tells whether torc stores a value as small or as large. `IDLETIME` is always 0.")
 def is_same_object(call, wanted, got):
     if call.name != "OBJECT" or wanted.kind != got.kind:
@@ -131,7 +166,7 @@ known("A script may change its own copy of the libraries, which no other script 
 
 
 def is_left_out(call):
-    return _is_too_big_for_torc_alone(call) or _has_open_order(call) or _meets_fault_of_valkey(call)
+    return _is_too_big_for_torc_alone(call) or _has_open_order(call) or _meets_fault_of_valkey(call) or _stores_any_places(call)
 
 
 def _with_zero_behind(reply, names):
@@ -153,18 +188,6 @@ def _sorted_info(reply):
 
 def _sorted_infos(reply):
     return Reply(reply.kind, tuple(map(_sorted_info, reply.value))) if reply.has_elements() else reply
-
-
-def plain_score(text):
-    if re.fullmatch(rb"-?[0-9.]{16,}(e[-+][0-9]+)?", text):
-        return b"%.17g" % float(text)
-    return b"0" if text == b"-0" else text
-
-
-def _with_plain_scores(reply):
-    if reply.has_elements():
-        return Reply(reply.kind, tuple(map(_with_plain_scores, reply.value)))
-    return Reply(reply.kind, plain_score(reply.value)) if reply.kind in "$," and reply.value else reply
 
 
 def _sorted(reply, width):

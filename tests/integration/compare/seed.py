@@ -85,9 +85,17 @@ class Seed:
             return
         if call.core.name == "XSETID" and known_differences.is_refused_by_valkey_alone(self.try_at_redis(call.core)):
             return
+        if known_differences.is_ordered_search(call.core) and self.may_have_equal_distances(call.core):
+            return
         if is_lexical(call.core):
             self.level_scores(call.core)
         self.compare([call])
+
+    def may_have_equal_distances(self, call):
+        """Scores that GEOADD has not made stand for few positions, in one corner of the map."""
+        source = call.words[2:3] if call.name == "GEOSEARCHSTORE" else call.words[1:2]
+        scores = [float(score) for key in source if self.type_of(key) == "zset" for score in self.content_of(key).values()]
+        return len(set(scores)) < len(scores) or any(score < 2**40 for score in scores)
 
     def try_at_redis(self, call):
         """On a copy of its key."""
@@ -212,7 +220,7 @@ class Seed:
         """Seldom, since it walks over the keys of all seeds."""
         chance = self.random.random()
         if chance < 0.25:
-            kind = self.random.choice([kind if kind in _READ_ALL else "string" for kind in self.generator.types])
+            kind = self.random.choice([kind if kind in _READ_ALL else "zset" if kind == "geo" else "string" for kind in self.generator.types])
             words = ["SCAN", "0", "MATCH", self.prefix + "*", "COUNT", "1000", "TYPE", self.random.choice([kind, kind.upper()])]
             self.pair.compare_scan(self.session, Call(words), 1)
         elif chance < 0.3:

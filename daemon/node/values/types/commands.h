@@ -117,6 +117,12 @@ void zrem(Call& call);
 void zremrange(Call& call);
 void zscan(Call& call);
 
+// geo_commands.cc, geo_search.cc
+void geoadd(Call& call);
+void geodist(Call& call);
+void geopos(Call& call);
+void geosearch(Call& call);
+
 // blocking_pops.cc
 void blocking_pop(Call& call);
 

@@ -57,7 +57,11 @@ std::string flaw_of_subcommand(const Arguments& arguments) {
     size_t words_min;
     size_t words_max;
   };
-  constexpr auto kSubcommands = std::to_array<Subcommand>({{"OBJECT", "ENCODING", 3, 3}, {"OBJECT", "FREQ", 3, 3}, {"OBJECT", "IDLETIME", 3, 3}, {"OBJECT", "REFCOUNT", 3, 3}, {"XGROUP", "CREATE", 5, SIZE_MAX},
+  constexpr auto kSubcommands = std::to_array<Subcommand>({{"OBJECT", "ENCODING", 3, 3},
+                                                           {"OBJECT", "FREQ", 3, 3},
+                                                           {"OBJECT", "IDLETIME", 3, 3},
+                                                           {"OBJECT", "REFCOUNT", 3, 3},
+                                                           {"XGROUP", "CREATE", 5, SIZE_MAX},
                                                            {"XGROUP", "SETID", 5, SIZE_MAX},
                                                            {"XGROUP", "DESTROY", 4, 4},
                                                            {"XGROUP", "CREATECONSUMER", 5, 5},

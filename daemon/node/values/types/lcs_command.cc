@@ -98,8 +98,9 @@ void lcs(Call& call) {
     common += first.substr(run.in_first, run.length);
   if (!options.wants_runs)
     return options.wants_length ? call.show_count(common.size()) : call.show(common);
-  std::erase_if(
-      runs, [&](const CommonRun& run) { return std::cmp_less(run.length, options.run_length_min); });
+  std::erase_if(runs, [&](const CommonRun& run) {
+    return std::cmp_less(run.length, options.run_length_min);
+  });
   call.reply.map(2);
   call.reply.bulk("matches");
   call.reply.array(runs.size());

@@ -57,6 +57,21 @@ class SortedSet : public StoredCollection {
   NameIndex index_{flat_names_};
 };
 
+// Of ZADD and GEOADD.
+struct AddOptions {
+  bool only_new = false;
+  bool only_known = false;
+  bool only_higher = false;
+  bool only_lower = false;
+  bool counts_changes = false;
+  bool increments = false;
+
+  // False if word `i` is none of them.
+  bool take(const Call& call, size_t i);
+};
+// To the first key, and answers as ZADD.
+void add_members(Call& call, const AddOptions& options, std::span<const ScoredMember> members);
+
 void sort_members(Call& call, std::span<ScoredMember> members);
 CollectionWriter encoded(std::span<const ScoredMember> members);
 // Of a reply that begin_pairs() has begun.

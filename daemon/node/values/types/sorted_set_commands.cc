@@ -12,42 +12,6 @@
 namespace torc::node::commands {
 namespace {
 
-struct AddOptions {
-  bool only_new = false;
-  bool only_known = false;
-  bool only_higher = false;
-  bool only_lower = false;
-  bool counts_changes = false;
-  bool increments = false;
-  size_t first = 2;  // the word with the first score
-
-  bool take(const Call& call) {
-    bool* const flag = call.is(first, "NX")     ? &only_new
-                       : call.is(first, "XX")   ? &only_known
-                       : call.is(first, "GT")   ? &only_higher
-                       : call.is(first, "LT")   ? &only_lower
-                       : call.is(first, "CH")   ? &counts_changes
-                       : call.is(first, "INCR") ? &increments
-                                                : nullptr;
-    if (flag != nullptr) *flag = true;
-    return flag != nullptr;
-  }
-
-  static AddOptions of(Call& call) {
-    AddOptions options{.increments = call.is(0, "ZINCRBY")};
-    while (options.take(call)) ++options.first;
-    const size_t words = call.size() - options.first;
-    if (words == 0 || words % 2 != 0) call.fail(kSyntaxError);
-    if (options.only_new && options.only_known)
-      call.fail("ERR XX and NX options at the same time are not compatible");
-    if (options.only_new + options.only_higher + options.only_lower > 1)
-      call.fail("ERR GT, LT, and/or NX options at the same time are not compatible");
-    if (options.increments && words > 2)
-      call.fail("ERR INCR option supports a single increment-element pair");
-    return options;
-  }
-};
-
 // The outermost members of a sorted set.
 struct Outermost {
   Outermost(Call& call, size_t key, bool highest, size_t wanted) : set(call, key) {
@@ -183,11 +147,36 @@ struct Combination {
 
 }  // namespace
 
+bool AddOptions::take(const Call& call, size_t i) {
+  bool* const flag = call.is(i, "NX")     ? &only_new
+                     : call.is(i, "XX")   ? &only_known
+                     : call.is(i, "GT")   ? &only_higher
+                     : call.is(i, "LT")   ? &only_lower
+                     : call.is(i, "CH")   ? &counts_changes
+                     : call.is(i, "INCR") ? &increments
+                                          : nullptr;
+  if (flag != nullptr) *flag = true;
+  return flag != nullptr;
+}
+
 void zadd(Call& call) {
-  const AddOptions options = AddOptions::of(call);
-  std::vector<double> scores;
-  for (size_t i = options.first; i < call.size() && !call.failed(); i += 2)
-    scores.push_back(call.score(i));
+  AddOptions options{.increments = call.is(0, "ZINCRBY")};
+  size_t i = 2;
+  while (options.take(call, i)) ++i;
+  const size_t words = call.size() - i;
+  if (words == 0 || words % 2 != 0) call.fail(kSyntaxError);
+  if (options.only_new && options.only_known)
+    call.fail("ERR XX and NX options at the same time are not compatible");
+  if (options.only_new + options.only_higher + options.only_lower > 1)
+    call.fail("ERR GT, LT, and/or NX options at the same time are not compatible");
+  if (options.increments && words > 2)
+    call.fail("ERR INCR option supports a single increment-element pair");
+  Members members;
+  for (; i < call.size() && !call.failed(); i += 2) members.push_back({call.score(i), call[i + 1]});
+  add_members(call, options, members);
+}
+
+void add_members(Call& call, const AddOptions& options, std::span<const ScoredMember> members) {
   SortedSet set(call, 1);
   if (call.failed()) return;
   // One for each name, however often it is given.
@@ -197,8 +186,7 @@ void zadd(Call& call) {
   size_t added = 0;
   size_t changed = 0;
   std::optional<double> last;  // the score of the last member that was not passed over
-  for (size_t pair = 0; pair < scores.size(); ++pair) {
-    const std::string_view name = call[options.first + 2 * pair + 1];
+  for (const auto& [given, name] : members) {
     const size_t at = index.find(name).value_or(names.size());
     if (at == names.size()) {
       const std::optional<double> stored = set.score_of(names.emplace_back(name));
@@ -206,7 +194,7 @@ void zadd(Call& call) {
     }
     std::optional<double>& held = changes[at].after;
     if (held ? options.only_new : options.only_known) continue;
-    const double score = scores[pair] + (held && options.increments ? *held : 0);
+    const double score = given + (held && options.increments ? *held : 0);
     if (std::isnan(score)) return call.fail("ERR resulting score is not a number (NaN)");
     if (held && ((options.only_higher && score <= *held) || (options.only_lower && score >= *held)))
       continue;

@@ -122,7 +122,8 @@ void mset(Call& call) {
   using enum SetOptions::Condition;
   if (call.size() % 2 == 0) return call.fail_arity();
   const bool only_new = call.is(0, "MSETNX");
-  const bool is_set = set_pairs(call, {1, call.size()}, {.condition = only_new ? kAbsent : kAlways});
+  const bool is_set =
+      set_pairs(call, {1, call.size()}, {.condition = only_new ? kAbsent : kAlways});
   only_new ? call.reply.integer(is_set ? 1 : 0) : call.reply.simple("OK");
 }
 

@@ -108,7 +108,9 @@ constexpr std::array kPatterns = std::to_array<const char*>({
     "ZRANGESTORE z z n n", "ZUNIONSTORE z 2 z s", "ZINTER 2 z z WITHSCORES", "ZDIFF 2 z s",
     "ZINTERCARD 2 s z", "ZADD x1 * 1 m", "ZRANGEBYLEX x1 x x", "ZLEXCOUNT x1 x x",
     "ZREVRANGEBYLEX x1 x x", "ZREMRANGEBYLEX x1 x x", "SORT k ALPHA", "COPY h h REPLACE",
-    "COPY z z REPLACE", "RENAME l l", "RENAME s s", "HGET k m", "TYPE k"});
+    "COPY z z REPLACE", "RENAME l l", "RENAME s s", "HGET k m", "TYPE k", "ZRANK z m WITHSCORE",
+    "GEOADD z * c n m", "GEOPOS z * m", "GEODIST z m m", "GEOSEARCH z FROMMEMBER m BYBOX 900 2000 km",
+    "GEORADIUS z c n 1500 km COUNT c ANY", "GEOSEARCHSTORE z z FROMLONLAT c n BYRADIUS 2000 km"});
 // clang-format on
 
 std::string random_word(const std::string& kind, std::mt19937_64& random) {
@@ -251,6 +253,25 @@ TEST_CASE("large collections: a command asks for the pages of a level together")
     CHECK(database.store.fetched.size() <= 10);
   }
   CHECK_FALSE(storage::generation_of(database.value("z1")));
+}
+
+TEST_CASE("large collections: a geo search reads only the pages near its area") {
+  Database database({.flat_bytes = 16, .page_bytes = 1024, .buffer_bytes = 512});
+  Words grid{"GEOADD", "z1"};
+  for (int i = 0; i < 6400; ++i)
+    grid.append_range(Words{std::to_string(i % 80), std::to_string(i / 80), std::to_string(i)});
+  database.run(grid);
+  database.settle();
+  const auto pages_of = [&](const Words& words, const Words& found) {
+    database.forget_pages();
+    CHECK(database.ask(words) == found);
+    CHECK(database.runs <= 8);
+    return database.store.fetched.size();
+  };
+  CHECK(pages_of({"GEORADIUS", "z1", "40.1", "40", "90", "km", "ASC"}, {"3240", "3241"}) < 15);
+  CHECK(pages_of({"GEORADIUS", "z1", "0", "0", "inf", "km", "COUNT", "1", "ANY"}, {"0"}) < 15);
+  CHECK(pages_of({"GEORADIUS", "z1", "0", "0", "inf", "km", "COUNT", "1"}, {"0"}) > 100);
+  CHECK(database.ask({"OBJECT", "ENCODING", "z1"}) == Words{"skiplist"});
 }
 
 TEST_CASE("large collections: a hash keeps the order of 128 short fields") {

@@ -31,6 +31,16 @@ TEST_CASE("strings: an integer has one spelling, as in Redis") {
   }
 }
 
+TEST_CASE("strings: LCS of long strings leaves the thread of the Node, and has a limit") {
+  Key key{.state = {std::string(1000, 'a')}};
+  Keyspace hurried{.keys = {&key, 1}, .is_hurried = true};
+  apply(command_from({{"LCS", "k", "k"}}), hurried);
+  CHECK(hurried.is_cut_short);
+  CHECK(run({"LCS", "k", "k", "LEN"}, key.state) == "1000");
+  key.state.value->resize(12'000);
+  CHECK(run({"LCS", "k", "k"}, key.state).starts_with("TOOBIG the product"));
+}
+
 TEST_CASE("strings: decimal numbers are read and written as in Redis") {
   struct Row {
     const char* before;
