@@ -51,7 +51,9 @@ def is_fair_pick(call, wanted, got, content):
     if call.has_option("WITHVALUES", "WITHSCORES"):
         picked, values = picked[::2], picked[1::2]
         stored = [content.get(member) for member in picked]
-        if not (all(map(known_differences.is_same_score, stored, values)) if call.name == "ZRANDMEMBER" else values == stored):
+        has_scores = call.name == "ZRANDMEMBER"
+        if not all(one == other or (has_scores and known_differences.is_same_score(call, one, other))
+                   for one, other in zip(stored, values, strict=True)):
             return False
     may_repeat = (call.integer_at(2) or 0) < 0
     return all(member in content for member in picked) and (may_repeat or len(set(picked)) == len(picked))

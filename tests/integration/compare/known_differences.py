@@ -69,7 +69,7 @@ def may_write_in_redis_alone(call):
     return (call.name == "PFCOUNT" and len(call.words) == 2) or (call.name == "PFADD" and len(call.words) > 5)
 
 
-@known("A score of -0 becomes 0. Where Valkey writes a score with 16 digits or more, torc may write the same number with others.")
+@known("A score of -0 becomes 0. One with 16 digits or more, or from `ZSCAN`, may be the same number in other digits.")
 def with_torcs_scores(call, wanted, got):
     has_scores = call.name in _GIVE_SCORES or call.has_option("WITHSCORES", "WITHSCORE") or (call.name == "ZADD" and call.has_option("INCR"))
     if not has_scores:
@@ -77,14 +77,14 @@ def with_torcs_scores(call, wanted, got):
     if wanted.has_elements():
         return Reply(wanted.kind, tuple(with_torcs_scores(call, one, got) for one in wanted.value))
     texts = got.texts()
-    return wanted if wanted.value in texts else next((Reply(wanted.kind, one) for one in texts if is_same_score(wanted.value, one)), wanted)
+    return wanted if wanted.value in texts else next((Reply(wanted.kind, one) for one in texts if is_same_score(call, wanted.value, one)), wanted)
 
 
-def is_same_score(wanted, got):
+def is_same_score(call, wanted, got):
     if wanted == got or (wanted, got) == (b"-0", b"0"):
         return True
     are_numbers = all(text and re.fullmatch(rb"-?[0-9]+(\.[0-9]+)?(e[-+][0-9]+)?", text) for text in (wanted, got))
-    return are_numbers and len(wanted) >= 16 and float(wanted) == float(got)
+    return are_numbers and (len(wanted) >= 16 or call.name == "ZSCAN") and float(wanted) == float(got)
 
 
 @known("The errors for an unknown subcommand, a command that scripts do not have, and a stream's last id have other words.")

@@ -323,7 +323,8 @@ void geosearch(Call& call) {
   Members members;
   members.reserve(places.size());
   for (const auto& [meters, member] : places)
-    members.push_back({query.stores_distance ? meters / query.unit_meters : member.score, member.name});
+    members.push_back(
+        {query.stores_distance ? meters / query.unit_meters : member.score, member.name});
   sort_members(call, members);
   call.show_count(members.size());
   call.replace(query.destination, kSortedSet, encoded(members));

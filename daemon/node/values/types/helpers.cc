@@ -45,6 +45,14 @@ Elements words_from(const Call& call, size_t first) {
   return words;
 }
 
+int64_t negatable_at(Call& call, size_t i) {
+  const int64_t number = call.integer(i);
+  if (number != INT64_MIN) return number;
+  call.fail("ERR value is out of range, value must between " + std::to_string(-INT64_MAX) +
+            " and " + std::to_string(INT64_MAX));
+  return 0;
+}
+
 std::string quoted_name(std::string_view name) {
   constexpr size_t kQuotedBytesMax = 128;
   return "'" + escaped(name, kQuotedBytesMax) + "'";
@@ -108,11 +116,7 @@ std::vector<size_t> pick_at_random(Call& call, int64_t count, size_t size) {
 PickOptions PickOptions::of(Call& call, std::string_view with) {
   if (call.size() == 2) return {};
   if (with.empty() && call.size() > 3) call.fail(kSyntaxError);
-  const int64_t count = call.integer(2);
-  if (count == INT64_MIN) {
-    call.fail("ERR value is out of range, value must between " + std::to_string(-INT64_MAX) +
-              " and " + std::to_string(INT64_MAX));
-  }
+  const int64_t count = negatable_at(call, 2);
   const bool with_values = call.size() > 3;
   if (with_values && (call.size() > 4 || !call.is(3, with))) call.fail(kSyntaxError);
   if (with_values && (count < -INT64_MAX / 2 || count > INT64_MAX / 2))

@@ -53,6 +53,9 @@ inline uint64_t work_to_sort(size_t count) {
 // The words from number `first` on.
 Elements words_from(const Call& call, size_t first);
 
+// An integer whose sign tells a direction. Fails for the lowest, which has no opposite.
+int64_t negatable_at(Call& call, size_t i);
+
 // A name as an error shows it.
 std::string quoted_name(std::string_view name);
 // Of OBJECT, XGROUP and XINFO: the error if the subcommand is unknown, or takes another number of

@@ -42,7 +42,7 @@ struct FindOptions {
     FindOptions options;
     for (size_t i = 3; i < call.size(); i += 2) {
       if (call.is_option(i, "RANK")) {
-        options.rank = call.integer(i + 1);
+        options.rank = negatable_at(call, i + 1);
         if (options.rank == 0) {
           call.fail(
               "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... "
@@ -175,7 +175,7 @@ void linsert(Call& call) {
 }
 
 void lrem(Call& call) {
-  const int64_t count = call.integer(2);
+  const int64_t count = negatable_at(call, 2);
   List list(call, 1);
   std::vector<size_t> places = list.find(
       call[3], {.from_right = count < 0, .matches_max = all_if_zero(magnitude_of(count))});

@@ -112,7 +112,8 @@ void sort_by_weight(Call& call, const SortOptions& options, std::vector<SortedEl
   for (SortedElement& element : elements) {
     element.weight = options.by ? look_up_pattern(call, *options.by, element.name) : element.name;
     if (options.is_alphabetic || !element.weight) continue;
-    const auto number = parse_score(*element.weight);
+    // Redis reads it as a C string.
+    const auto number = parse_score(element.weight->substr(0, element.weight->find('\0')));
     if (!number) return call.fail("ERR One or more scores can't be converted into double");
     element.score = *number;
   }

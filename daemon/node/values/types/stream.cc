@@ -192,19 +192,22 @@ void Stream::destroy_group(std::string_view name) {
 // Whether XDEL may have removed this entry or a later one.
 bool Stream::has_gaps_from(StreamId id) {
   const StreamId deleted = head.max_deleted_id;
-  return head.length > 0 && deleted != StreamId() && id <= deleted && first_id() <= deleted;
+  return head.length > 0 && deleted != StreamId() && id <= deleted;
 }
 
 // Of entries_added. Known only at the two ends of the stream.
 int64_t Stream::entries_up_to(StreamId id) {
   const auto added = static_cast<int64_t>(head.entries_added);
   if (added == 0 || id == head.last_id || (head.length == 0 && id < head.last_id)) return added;
-  if (id > head.last_id || id > first_id() || has_gaps_from({})) return StreamGroup::kUnknown;
+  if (id > head.last_id || id > first_id() || has_gaps_from(first_id()) ||
+      (id != StreamId() && id < head.max_deleted_id))
+    return StreamGroup::kUnknown;
   return static_cast<int64_t>(head.entries_added - head.length + (id == first_id() ? 1 : 0));
 }
 
 void Stream::advance(StreamGroup& group, StreamId id) {
-  if (group.entries_read != StreamGroup::kUnknown && !has_gaps_from(id)) {
+  if (group.entries_read != StreamGroup::kUnknown && group.last_id >= first_id() &&
+      !has_gaps_from(group.last_id)) {
     group.entries_read = static_cast<int64_t>(static_cast<uint64_t>(group.entries_read) + 1);
   } else if (head.entries_added > 0) {
     group.entries_read = entries_up_to(id);

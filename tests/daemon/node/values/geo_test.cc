@@ -79,7 +79,8 @@ TEST_CASE("geo: without the right to read, a search may store but not answer") {
   AtomicState state;
   CHECK(ask({"GEOADD", "k", "1", "1", "a", "9", "9", "b"}, state, false) == Words{"2"});
   for (const char* const longitude : {"1", "100"})
-    CHECK(ask({"GEORADIUS", "k", longitude, "1", "5", "km"}, state, false)[0].starts_with("NOPERM"));
+    CHECK(
+        ask({"GEORADIUS", "k", longitude, "1", "5", "km"}, state, false)[0].starts_with("NOPERM"));
   CHECK(ask({"GEOSEARCHSTORE", "k", "k", "FROMLONLAT", "1", "1", "BYRADIUS", "5", "km"}, state,
             false) == Words{"1"});
 }

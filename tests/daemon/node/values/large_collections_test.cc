@@ -265,7 +265,7 @@ TEST_CASE("large collections: a geo search reads only the pages near its area") 
   const auto pages_of = [&](const Words& words, const Words& found) {
     database.forget_pages();
     CHECK(database.ask(words) == found);
-    CHECK(database.runs <= 8);
+    CHECK(database.runs <= 10);  // one for each level, for the ranks and then for the ranges
     return database.store.fetched.size();
   };
   CHECK(pages_of({"GEORADIUS", "z1", "40.1", "40", "90", "km", "ASC"}, {"3240", "3241"}) < 15);
