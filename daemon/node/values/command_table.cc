@@ -24,6 +24,7 @@ constexpr KeyPlaces kTwoKeys{1, 2, 1};
 constexpr KeyPlaces kAllKeys{1, -1, 1};
 constexpr KeyPlaces kPairs{1, -1, 2};
 constexpr KeyPlaces kCountedKeys{.count_at = 1};
+constexpr KeyPlaces kCountedPairs{.count_at = 1, .counted_step = 2};
 constexpr KeyPlaces kKeyAndCounted{1, 1, 1, 2};
 constexpr KeyPlaces kSecondWord{2, 2, 1};
 constexpr KeyPlaces kKeysAndTimeout{1, -2, 1};
@@ -44,8 +45,10 @@ constexpr auto kRows = std::to_array<ValueCommand>({
     {{"INCR", 2, kWritesFast, kOneKey, "string", "Adds 1 to an integer"}, commands::incr, outlooks::incr},
     {{"INCRBY", 3, kWritesFast, kOneKey, "string", "Adds a number to an integer"}, commands::incr, outlooks::incr},
     {{"INCRBYFLOAT", 3, kWritesFast, kOneKey, "string", "Adds a decimal number to another"}, commands::incrbyfloat, outlooks::incrbyfloat},
+    {{"LCS", -3, kReads, kTwoKeys, "string", "The longest common subsequence of two values"}, commands::lcs},
     {{"MGET", -2, kReadsFast, kAllKeys, "string", "Reads several values"}, commands::mget},
     {{"MSET", -3, kWrites, kPairs, "string", "Writes several values"}, commands::mset, outlooks::mset},
+    {{"MSETEX", -4, kWrites, kCountedPairs, "string", "Writes several values with one expiry"}, commands::msetex, outlooks::msetex},
     {{"MSETNX", -3, kWrites, kPairs, "string", "Writes several values if none of the keys has one"}, commands::mset},
     {{"PSETEX", 4, kWrites, kOneKey, "string", "Writes a value that expires after milliseconds"}, commands::setex, outlooks::setex},
     {{"SET", -3, kWrites, kOneKey, "string", "Writes a value"}, commands::set, outlooks::set},
@@ -72,6 +75,7 @@ constexpr auto kRows = std::to_array<ValueCommand>({
     {{"EXPIREAT", -3, kRemovesFast, kOneKey, "keyspace", "Has a key expire at a time in seconds"}, commands::expire, outlooks::expire},
     {{"EXPIRETIME", 2, kReadsFast, kOneKey, "keyspace", "When a key expires, in seconds"}, commands::ttl},
     {{"MEMORY", -2, kReads, kSecondWord, "keyspace", "The bytes of a key and its value (USAGE only)"}, commands::memory},
+    {{"OBJECT", -2, kReads, kSecondWord, "keyspace", "Tells how a value is stored"}, commands::object, outlooks::subcommand},
     {{"PERSIST", 2, kRemovesFast, kOneKey, "keyspace", "Has a key never expire"}, commands::expire},
     {{"PEXPIRE", -3, kRemovesFast, kOneKey, "keyspace", "Has a key expire after milliseconds"}, commands::expire, outlooks::expire},
     {{"PEXPIREAT", -3, kRemovesFast, kOneKey, "keyspace", "Has a key expire at a time in milliseconds"}, commands::expire, outlooks::expire},
@@ -165,7 +169,7 @@ constexpr auto kRows = std::to_array<ValueCommand>({
     {{"ZRANGEBYLEX", -4, kReads, kOneKey, "sortedset", "Reads a range of names"}, commands::zrange},
     {{"ZRANGEBYSCORE", -4, kReads, kOneKey, "sortedset", "Reads a range of scores"}, commands::zrange},
     {{"ZRANGESTORE", -5, kWrites, kTwoKeys, "sortedset", "Stores what ZRANGE answers"}, commands::zrange},
-    {{"ZRANK", 3, kReadsFast, kOneKey, "sortedset", "A member's rank"}, commands::zrank},
+    {{"ZRANK", -3, kReadsFast, kOneKey, "sortedset", "A member's rank"}, commands::zrank},
     {{"ZREM", -3, kRemovesFast, kOneKey, "sortedset", "Removes members"}, commands::zrem},
     {{"ZREMRANGEBYLEX", 4, kRemoves, kOneKey, "sortedset", "Removes a range of names"}, commands::zremrange},
     {{"ZREMRANGEBYRANK", 4, kRemoves, kOneKey, "sortedset", "Removes a range of ranks"}, commands::zremrange},
@@ -173,18 +177,28 @@ constexpr auto kRows = std::to_array<ValueCommand>({
     {{"ZREVRANGE", -4, kReads, kOneKey, "sortedset", "Reads a range of ranks, from the highest score down"}, commands::zrange},
     {{"ZREVRANGEBYLEX", -4, kReads, kOneKey, "sortedset", "Reads a range of names, backwards"}, commands::zrange},
     {{"ZREVRANGEBYSCORE", -4, kReads, kOneKey, "sortedset", "Reads a range of scores, from the highest down"}, commands::zrange},
-    {{"ZREVRANK", 3, kReadsFast, kOneKey, "sortedset", "A member's rank, from the highest score down"}, commands::zrank},
+    {{"ZREVRANK", -3, kReadsFast, kOneKey, "sortedset", "A member's rank, from the highest score down"}, commands::zrank},
     {{"ZSCAN", -3, kReads, kOneKey, "sortedset", "The members that match a pattern, with their scores"}, commands::zscan},
     {{"ZSCORE", 3, kReadsFast, kOneKey, "sortedset", "A member's score"}, commands::zscore},
     {{"ZUNION", -3, kReads, kCountedKeys, "sortedset", "The members of any of the sets"}, commands::combine_sorted_sets},
     {{"ZUNIONSTORE", -4, kWrites, kKeyAndCounted, "sortedset", "Stores what ZUNION answers"}, commands::combine_sorted_sets},
+    {{"GEOADD", -5, kWrites, kOneKey, "geo", "Adds members with their positions to a sorted set"}, commands::geoadd},
+    {{"GEODIST", -4, kReads, kOneKey, "geo", "The distance between two members"}, commands::geodist},
+    {{"GEOHASH", -2, kReads, kOneKey, "geo", "The positions of members, as geohashes"}, commands::geopos},
+    {{"GEOPOS", -2, kReads, kOneKey, "geo", "The positions of members"}, commands::geopos},
+    {{"GEORADIUS", -6, kWrites, kOneKey, "geo", "Finds or stores the members near a position"}, commands::geosearch, outlooks::georadius},
+    {{"GEORADIUSBYMEMBER", -5, kWrites, kOneKey, "geo", "Finds or stores the members near another"}, commands::geosearch, outlooks::georadius},
+    {{"GEORADIUSBYMEMBER_RO", -5, kReads, kOneKey, "geo", "Finds the members near another"}, commands::geosearch},
+    {{"GEORADIUS_RO", -6, kReads, kOneKey, "geo", "Finds the members near a position"}, commands::geosearch},
+    {{"GEOSEARCH", -7, kReads, kOneKey, "geo", "Finds the members in a circle, a box or a polygon"}, commands::geosearch},
+    {{"GEOSEARCHSTORE", -8, kWrites, kTwoKeys, "geo", "Stores what GEOSEARCH finds"}, commands::geosearch},
     {{"XACK", -4, kRemovesFast, kOneKey, "stream", "Marks pending entries as done"}, commands::xack},
     {{"XADD", -5, kWritesFast, kOneKey, "stream", "Appends an entry, and answers its id"}, commands::xadd},
     {{"XAUTOCLAIM", -6, kRemovesFast, kOneKey, "stream", "Gives entries that have been pending for long to a consumer"}, commands::xautoclaim, outlooks::takes_elements},
     {{"XCLAIM", -6, kRemovesFast, kOneKey, "stream", "Gives pending entries to a consumer"}, commands::xclaim, outlooks::takes_elements},
     {{"XDEL", -3, kRemovesFast, kOneKey, "stream", "Removes entries"}, commands::xdel},
-    {{"XGROUP", -2, kWrites, kSecondWord, "stream", "Creates, sets or removes consumer groups and their consumers"}, commands::xgroup, outlooks::stream_subcommand},
-    {{"XINFO", -2, kReads, kSecondWord, "stream", "Describes a stream, its groups or their consumers"}, commands::xinfo, outlooks::stream_subcommand},
+    {{"XGROUP", -2, kWrites, kSecondWord, "stream", "Creates, sets or removes consumer groups and their consumers"}, commands::xgroup, outlooks::subcommand},
+    {{"XINFO", -2, kReads, kSecondWord, "stream", "Describes a stream, its groups or their consumers"}, commands::xinfo, outlooks::subcommand},
     {{"XLEN", 2, kReadsFast, kOneKey, "stream", "Counts the entries"}, commands::xlen},
     {{"XPENDING", -3, kReads, kOneKey, "stream", "The entries that a group has read and not acknowledged"}, commands::xpending},
     {{"XRANGE", -4, kReads, kOneKey, "stream", "Reads a range of ids"}, commands::xrange},
@@ -222,8 +236,8 @@ std::vector<size_t> CommandFacts::keys_in(const Arguments& arguments) const {
   }
   if (keys.count_at == 0) return places;
   const int64_t count = parse_integer(arguments[keys.count_at]).value_or(0);
-  for (int64_t i = 1; i <= count && count < size - keys.count_at; ++i)
-    places.push_back(keys.count_at + i);
+  for (int64_t i = 0; i < count && count <= (size - keys.count_at - 1) / keys.counted_step; ++i)
+    places.push_back(keys.count_at + 1 + i * keys.counted_step);
   return places;
 }
 

@@ -44,14 +44,16 @@ Outlook brings_value(const Arguments& arguments);  // as its third word
 Outlook del(const Arguments& arguments);
 Outlook exchange(const Arguments& arguments);
 Outlook expire(const Arguments& arguments);
+Outlook georadius(const Arguments& arguments);
 Outlook getex(const Arguments& arguments);
 Outlook incr(const Arguments& arguments);
 Outlook incrbyfloat(const Arguments& arguments);
 Outlook mset(const Arguments& arguments);
+Outlook msetex(const Arguments& arguments);
 Outlook set(const Arguments& arguments);
 Outlook setex(const Arguments& arguments);
 Outlook setrange(const Arguments& arguments);
-Outlook stream_subcommand(const Arguments& arguments);
+Outlook subcommand(const Arguments& arguments);
 Outlook takes_elements(const Arguments& arguments);
 Outlook xread(const Arguments& arguments);
 

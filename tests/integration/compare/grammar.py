@@ -16,6 +16,9 @@ _SORT = f"(SORT | SORT_RO) key {_LIMIT} [ASC | DESC] [ALPHA | ALPHA]"
 _SORT_BY = f"(SORT | SORT_RO) key [BY pattern] {_LIMIT} [{{GET pattern}}] [DESC] [ALPHA] [STORE key]"
 _TRIM = "(MAXLEN [= | ~] count | MINID [= | ~] id) [LIMIT count]"
 _NEW_ENTRY = "new_id {member value}"
+_AREA = "((FROMMEMBER member | FROMLONLAT position) (BYRADIUS radius | BYBOX box) | BYPOLYGON polygon)"
+_NEAREST = "[ASC | DESC] [COUNT count | COUNT count ANY]"
+_DETAILS = "[WITHCOORD] [WITHDIST] [WITHHASH]"
 
 # What gives a key some content.
 FILLERS = {
@@ -26,6 +29,7 @@ FILLERS = {
     "list": "RPUSH key {member} {member} {member}",
     "set": "SADD key {member} {member} {member}",
     "zset": "ZADD key {score member} {score member} {score member}",
+    "geo": "GEOADD key {place} {place} {place} {place}",
     "stream": "XGROUP CREATE key group 0 MKSTREAM",
 }
 
@@ -33,6 +37,7 @@ FOR_ANY_TYPE = [
     "(DEL | UNLINK) {key}",
     "(EXISTS | TOUCH) {key}",
     "TYPE key",
+    "OBJECT (ENCODING | ENCODING | REFCOUNT | IDLETIME | FREQ) key",
     f"EXPIRE key seconds {_CONDITION}",
     f"PEXPIRE key millis {_CONDITION}",
     f"EXPIREAT key at_seconds {_CONDITION}",
@@ -50,6 +55,9 @@ BY_TYPE = {
         "(MSET | MSETNX) {key value}",
         f"SET key value [NX | XX] [GET] [{_LIFETIME} | KEEPTTL]",
         f"SET key value [{_LIFETIME} | KEEPTTL] [GET] [NX | XX | IFEQ value]",
+        f"MSETEX counted_pairs [NX | XX] [{_LIFETIME} | KEEPTTL]",
+        "LCS key key [LEN | IDX | IDX] [MINMATCHLEN count] [WITHMATCHLEN]",
+        "MSET key letters key letters",
         "SETEX key seconds value",
         "PSETEX key millis value",
         "(SETNX | GETSET | APPEND) key value",
@@ -62,7 +70,7 @@ BY_TYPE = {
         "SETRANGE key offset value",
         "SETBIT key offset bit",
         "GETBIT key offset",
-        "BITCOUNT key [index index | index index (BYTE | BIT)]",
+        "BITCOUNT key [index | index index | index index (BYTE | BIT)]",
         "BITPOS key bit [index | index index | index index (BYTE | BIT)]",
     ],
     "bitmap": [
@@ -88,7 +96,7 @@ BY_TYPE = {
         "HINCRBY key member integer",
         "HINCRBYFLOAT key member float",
         "HRANDFIELD key [count | count WITHVALUES]",
-        f"HSCAN {_SCAN}",
+        f"HSCAN {_SCAN} [NOVALUES]",
     ],
     "list": [
         "(LPUSH | RPUSH | LPUSHX | RPUSHX) key {member}",
@@ -128,7 +136,8 @@ BY_TYPE = {
         "ZINCRBY key score member",
         "(ZREM | ZMSCORE) key {member}",
         "ZCARD key",
-        "(ZSCORE | ZRANK | ZREVRANK) key member",
+        "ZSCORE key member",
+        "(ZRANK | ZREVRANK) key member [WITHSCORE]",
         "(ZCOUNT | ZREMRANGEBYSCORE) key score_range",
         "(ZLEXCOUNT | ZREMRANGEBYLEX) key lex_range",
         "ZREMRANGEBYRANK key index index",
@@ -144,7 +153,7 @@ BY_TYPE = {
         "(BZPOPMIN | BZPOPMAX) {key} timeout",
         "BZMPOP timeout counted_keys (MIN | MAX) [COUNT count]",
         "ZRANDMEMBER key [count | count WITHSCORES]",
-        f"ZSCAN {_SCAN}",
+        f"ZSCAN {_SCAN} [NOSCORES]",
         f"(ZUNION | ZINTER) {_COMBINE} [WITHSCORES]",
         f"(ZUNIONSTORE | ZINTERSTORE) key {_COMBINE}",
         "ZDIFF counted_keys [WITHSCORES]",
@@ -152,6 +161,16 @@ BY_TYPE = {
         "ZINTERCARD counted_keys [LIMIT count]",
         _SORT,
         _SORT_BY,
+    ],
+    "geo": [
+        *["GEOADD key [NX | XX] [CH] {place}"] * 2,
+        "GEODIST key member member [unit]",
+        "(GEOPOS | GEOHASH) key [{member} | {member}]",
+        *[f"GEOSEARCH key {_AREA} {_NEAREST} {_DETAILS}"] * 4,
+        *[f"GEOSEARCHSTORE key key {_AREA} {_NEAREST} [STOREDIST]"] * 2,
+        f"(GEORADIUS key position | GEORADIUS_RO key position | GEORADIUSBYMEMBER key member | GEORADIUSBYMEMBER_RO key member) radius {_NEAREST} {_DETAILS}",
+        f"(GEORADIUS key position | GEORADIUSBYMEMBER key member) radius {_NEAREST} (STORE | STOREDIST) key",
+        "ZRANGE key index index WITHSCORES",
     ],
     "stream": [
         *[f"XADD key {_NEW_ENTRY}"] * 6,

@@ -27,7 +27,7 @@ LATER_FORMS = {
     "stream": ["(XACKDEL key group | XDELEX key) [KEEPREF | DELREF | ACKED] IDS 1 id", "XNACK key group (SILENT | FAIL) IDS 1 id",
                "XTRIM key MAXLEN count (DELREF | ACKED)"],
     "hash": ["HGETDEL key FIELDS 1 member", "HSETEX key FIELDS 1 member value"],
-    "string": ["DELEX key [IFNE value]", "MSETEX 1 key value [EX seconds]", "INCREX key"],
+    "string": ["DELEX key [IFNE value]", "INCREX key"],
 }
 CAUSAL_FORMS = ["TORC.SETV key value [{AND value}]"] * 4 + ["PEXPIREAT key at_millis", "PERSIST key", "DEL key"]
 DEALT = {**grammar.BY_TYPE, "stream": grammar.BY_TYPE["stream"] + STREAM_FORMS * 2, "causal": CAUSAL_FORMS}
@@ -139,7 +139,7 @@ def stream_in(words):
     stream[b"groups"] = [named(group) for group in stream[b"groups"]]
     for group in stream[b"groups"]:
         consumers = [named(consumer) for consumer in group[b"consumers"]]
-        group[b"consumers"] = [{**consumer, b"seen-time": Moment(consumer[b"seen-time"])} for consumer in consumers]
+        group[b"consumers"] = [{name: Moment(value) if name.endswith(b"-time") else value for name, value in one.items()} for one in consumers]
         for holder in (group, *group[b"consumers"]):
             holder[b"pending"] = [[*entry[:-2], Moment(entry[-2]), entry[-1]] for entry in holder[b"pending"]]
     return stream
@@ -189,6 +189,8 @@ def leave_out_what_redis_computes(state):
             for group in stream[b"groups"]:
                 group.pop(b"lag", None)
                 group[b"consumers"] = [consumer for consumer in group[b"consumers"] if consumer[b"name"]]
+                for consumer in group[b"consumers"]:
+                    consumer.pop(b"active-time", None)
 
 
 def difference(one, other, slack_ms):

@@ -19,11 +19,15 @@ void incr(Call& call);
 void incrbyfloat(Call& call);
 void mget(Call& call);
 void mset(Call& call);
+void msetex(Call& call);
 void setex(Call& call);
 void set(Call& call);
 void setnx(Call& call);
 void setrange(Call& call);
 void strlen(Call& call);
+
+// lcs_command.cc
+void lcs(Call& call);
 
 // bit_commands.cc
 void bitcount(Call& call);
@@ -50,6 +54,7 @@ void exists(Call& call);
 void expire(Call& call);
 void ttl(Call& call);
 void memory(Call& call);
+void object(Call& call);
 void rename(Call& call);
 void type(Call& call);
 void echo(Call& call);
@@ -115,6 +120,12 @@ void zrank(Call& call);
 void zrem(Call& call);
 void zremrange(Call& call);
 void zscan(Call& call);
+
+// geo_commands.cc, geo_search.cc
+void geoadd(Call& call);
+void geodist(Call& call);
+void geopos(Call& call);
+void geosearch(Call& call);
 
 // blocking_pops.cc
 void blocking_pop(Call& call);

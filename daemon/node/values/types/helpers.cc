@@ -1,6 +1,7 @@
 #include "daemon/node/values/types/helpers.h"
 
 #include <algorithm>
+#include <array>
 #include <numeric>
 #include <utility>
 
@@ -44,6 +45,50 @@ Elements words_from(const Call& call, size_t first) {
   return words;
 }
 
+int64_t negatable_at(Call& call, size_t i) {
+  const int64_t number = call.integer(i);
+  if (number != INT64_MIN) return number;
+  call.fail("ERR value is out of range, value must between " + std::to_string(-INT64_MAX) +
+            " and " + std::to_string(INT64_MAX));
+  return 0;
+}
+
+std::string quoted_name(std::string_view name) {
+  constexpr size_t kQuotedBytesMax = 128;
+  return "'" + escaped(name, kQuotedBytesMax) + "'";
+}
+
+std::string flaw_of_subcommand(const Arguments& arguments) {
+  struct Subcommand {
+    std::string_view command;
+    std::string_view name;
+    size_t words_min;
+    size_t words_max;
+  };
+  constexpr auto kSubcommands = std::to_array<Subcommand>({{"OBJECT", "ENCODING", 3, 3},
+                                                           {"OBJECT", "FREQ", 3, 3},
+                                                           {"OBJECT", "IDLETIME", 3, 3},
+                                                           {"OBJECT", "REFCOUNT", 3, 3},
+                                                           {"XGROUP", "CREATE", 5, SIZE_MAX},
+                                                           {"XGROUP", "SETID", 5, SIZE_MAX},
+                                                           {"XGROUP", "DESTROY", 4, 4},
+                                                           {"XGROUP", "CREATECONSUMER", 5, 5},
+                                                           {"XGROUP", "DELCONSUMER", 5, 5},
+                                                           {"XINFO", "STREAM", 3, SIZE_MAX},
+                                                           {"XINFO", "GROUPS", 3, 3},
+                                                           {"XINFO", "CONSUMERS", 4, 4}});
+  std::string known;
+  for (const auto& [command, name, words_min, words_max] : kSubcommands) {
+    if (!equals_word(arguments[0], command)) continue;
+    known.append(" ").append(name);
+    if (!equals_word(arguments[1], name)) continue;
+    if (words_min <= arguments.size() && arguments.size() <= words_max) return {};
+    return "ERR wrong number of arguments for '" + lower_case(command) + "|" + lower_case(name) +
+           "' command";
+  }
+  return "ERR unknown subcommand " + quoted_name(arguments[1]) + ": torc knows" + known;
+}
+
 std::vector<size_t> pick_at_random(Call& call, int64_t count, size_t size) {
   constexpr uint64_t kWorkPerPick = 10;
   constexpr size_t kFrameBytesMin = 6;
@@ -71,11 +116,7 @@ std::vector<size_t> pick_at_random(Call& call, int64_t count, size_t size) {
 PickOptions PickOptions::of(Call& call, std::string_view with) {
   if (call.size() == 2) return {};
   if (with.empty() && call.size() > 3) call.fail(kSyntaxError);
-  const int64_t count = call.integer(2);
-  if (count == INT64_MIN) {
-    call.fail("ERR value is out of range, value must between " + std::to_string(-INT64_MAX) +
-              " and " + std::to_string(INT64_MAX));
-  }
+  const int64_t count = negatable_at(call, 2);
   const bool with_values = call.size() > 3;
   if (with_values && (call.size() > 4 || !call.is(3, with))) call.fail(kSyntaxError);
   if (with_values && (count < -INT64_MAX / 2 || count > INT64_MAX / 2))
@@ -92,22 +133,27 @@ void begin_pair(Call& call, bool with_values) {
 }
 
 ScanOptions ScanOptions::of(Call& call, ValueType type) {
-  const std::string_view digits = call[2].substr(call[2].starts_with('-') ? 1 : 0);
-  const auto cursor = call[2].empty() ? 0 : input::to_number<uint64_t>(digits);
+  const auto cursor = input::to_number<uint64_t>(call[2]);
   if (!cursor) call.fail("ERR invalid cursor");
   ScanOptions options{.cursor = cursor.value_or(0)};
   if (StoredCollection(call, 1, type).size() == 0) return options;
-  for (size_t i = 3; i < call.size() && !call.failed(); i += 2) {
+  for (size_t i = 3; i < call.size() && !call.failed(); ++i) {
     if (call.is_option(i, "COUNT")) {
-      const int64_t count = call.integer(i + 1);
+      const int64_t count = call.integer(++i);
       if (count < 1) call.fail(kSyntaxError);
       options.count = static_cast<size_t>(count);
+    } else if (call.is(i, "NOVALUES")) {
+      if (type != ValueType::kHash) call.fail("ERR NOVALUES option can only be used in HSCAN");
+      options.with_values = false;
+    } else if (call.is(i, "NOSCORES")) {
+      if (type != ValueType::kSortedSet) call.fail("ERR NOSCORES option can only be used in ZSCAN");
+      options.with_values = false;
     } else if (!call.is_option(i, "MATCH")) {
       call.fail(kSyntaxError);
     } else if (call[i + 1].size() > kPatternBytesMax) {
       call.fail("TOOBIG a pattern has at most " + std::to_string(kPatternBytesMax) + " bytes");
     } else {
-      options.pattern.emplace(call[i + 1]);
+      options.pattern.emplace(call[++i]);
     }
   }
   return options;

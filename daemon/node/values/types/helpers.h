@@ -4,6 +4,7 @@
 #include <bit>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <unordered_map>
 #include <vector>
@@ -52,6 +53,15 @@ inline uint64_t work_to_sort(size_t count) {
 // The words from number `first` on.
 Elements words_from(const Call& call, size_t first);
 
+// An integer whose sign tells a direction. Fails for the lowest, which has no opposite.
+int64_t negatable_at(Call& call, size_t i);
+
+// A name as an error shows it.
+std::string quoted_name(std::string_view name);
+// Of OBJECT, XGROUP and XINFO: the error if the subcommand is unknown, or takes another number of
+// words.
+std::string flaw_of_subcommand(const Arguments& arguments);
+
 // So many different positions of `size`, or all; with a negative count, that many which may repeat.
 std::vector<size_t> pick_at_random(Call& call, int64_t count, size_t size);
 
@@ -73,6 +83,7 @@ struct ScanOptions {
   uint64_t cursor = 0;
   size_t count = 10;
   std::optional<Glob> pattern{};
+  bool with_values = true;  // or scores
 
   static ScanOptions of(Call& call, ValueType type);
   bool wants(Call& call, std::string_view name) const;

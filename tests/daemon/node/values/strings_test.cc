@@ -31,6 +31,16 @@ TEST_CASE("strings: an integer has one spelling, as in Redis") {
   }
 }
 
+TEST_CASE("strings: LCS of long strings leaves the thread of the Node, and has a limit") {
+  Key key{.state = {std::string(1000, 'a')}};
+  Keyspace hurried{.keys = {&key, 1}, .is_hurried = true};
+  apply(command_from({{"LCS", "k", "k"}}), hurried);
+  CHECK(hurried.is_cut_short);
+  CHECK(run({"LCS", "k", "k", "LEN"}, key.state) == "1000");
+  key.state.value->resize(12'000);
+  CHECK(run({"LCS", "k", "k"}, key.state).starts_with("TOOBIG the product"));
+}
+
 TEST_CASE("strings: decimal numbers are read and written as in Redis") {
   struct Row {
     const char* before;
@@ -75,10 +85,10 @@ TEST_CASE("strings: large floats have the digits that printf gives them") {
 TEST_CASE("strings: SORT reads a number up to its first NUL, as Redis does") {
   using std::string_literals::operator""s;
   AtomicState state;
-  run({"RPUSH", "k", "10\0x"s, "9", "\0y"s}, state);
+  run({"RPUSH", "k", "10\0x"s, "9"}, state);
   const pb::AtomicOutcome outcome = sim::apply_to(state, command_from({{"SORT", "k"}}));
-  CHECK(sim::words_in(outcome.steps(0).value()) == Words{"\0y"s, "9", "10\0x"s});
-  run({"RPUSH", "k", "1x\0"s}, state);
+  CHECK(sim::words_in(outcome.steps(0).value()) == Words{"9", "10\0x"s});
+  run({"RPUSH", "k", "\0y"s}, state);
   CHECK(run({"SORT", "k"}, state) == "ERR One or more scores can't be converted into double");
 }
 
