@@ -25,11 +25,6 @@ std::optional<Command> command_from(RequestId id, Request& request, Instant dead
       request);
 }
 
-Instant deadline_of(const Request& request) {
-  const Chain* const chain = chain_of(request);
-  return chain != nullptr ? chain->deadline : Instant();
-}
-
 }  // namespace
 
 // ---- Which part a message or a request goes to
@@ -307,6 +302,15 @@ void Node::Impl::count(Request& request) {
   } else if (const auto* atomic = std::get_if<AtomicRequest>(&request)) {
     hot_keys_.note(atomic->key, 1, now);
   }
+}
+
+// It is handed on only until shortly after it has passed, or a client that never stops sending would
+// be refused for ever.
+Instant Node::Impl::deadline_of(const Request& request) const {
+  const Chain* const chain = chain_of(request);
+  const bool holds = chain != nullptr && chain->deadline != Instant() &&
+                     runtime_.now.at < chain->deadline + std::chrono::seconds(1);
+  return holds ? chain->deadline : Instant();
 }
 
 bool Node::Impl::refuses(RequestId id, const Request& request) {

@@ -189,6 +189,8 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   void take_as_newcomer(pb::Envelope& message);
   void on_join_refused(const pb::Envelope& message);
   void take(pb::Envelope& message, bool tells_health, Permit permit);
+  // That of a failed request before it; Instant(): it has its own.
+  Instant deadline_of(const Request& request) const;
   // True: the request has its answer.
   bool refuses(RequestId id, const Request& request);
   void count(Request& request);

@@ -92,5 +92,23 @@ TEST_CASE("unreachable keys: all commands of a pipeline get their errors within 
   }
 }
 
+TEST_CASE("unreachable keys: a deadline that was handed on does not outlast the fault") {
+  WriteStory story;
+  for (const auto& [passed, heard] : {std::pair(500, "UNAVAILABLE"), std::pair(1500, "OK")}) {
+    node::Request put = put_request("k", "v");
+    node::chain_of(put)->deadline = story.now() - milliseconds(passed);
+    CHECK(story.run(WriteStory::kX, put) == heard);
+  }
+}
+
+TEST_CASE("slow keys: those of a pipeline that are all slow go through together") {
+  WriteStory story;
+  story.hold_all(WriteStory::kX, {WriteStory::kA, WriteStory::kB, WriteStory::kC});
+  const auto sent = story.begin_all(WriteStory::kX, {put_request("a", "1"), put_request("b", "1")});
+  story.run_for(milliseconds(600));
+  CHECK(story.finish(WriteStory::kX, sent[0]) == "OK");
+  CHECK(story.await(sent[1]) == "OK");
+}
+
 }  // namespace
 }  // namespace torc::sim::planned_change_test

@@ -64,6 +64,7 @@ void Batch::set_terms() {
       .tries = past.tries,
       .connection = connection_of(first.id)};
   if (is_transaction_) add_keys_of_transactions();
+  if (commands.empty()) return;  // they were too many
   if (!is_transaction_) {
     const size_t keys = std::ranges::max_element(commands, {}, &Command::row)->row + 1;
     rows_.reserve(keys);
@@ -109,19 +110,23 @@ void Batch::begin_look() {
 // other, and each gets further with every wait.
 Task<> Batch::ask() {
   stage_ = Stage::kAsking;
-  const auto begin = [this](Row& row) {
-    if (!row.is_asked && busy_ == SIZE_MAX) rounds_.ask(row);
+  size_t asked = rows_.size();  // the rows before this one may have locks
+  const auto begin = [&](Row& row) {
+    if (busy_ != SIZE_MAX || row.is_asked) return;
+    asked = std::max(asked, rounds_.index_of(row) + 1);
+    rounds_.ask(row);
   };
   const auto judge = [this](Row& row, News news) { on_asked(row, news); };
-  for (;;) {
+  for (size_t from = 0;; asked = from) {
     rounds_.terms.gives_way = locks_keys();
-    co_await rounds_.each(begin, judge);
+    co_await rounds_.each(begin, judge, from);
     const size_t busy = std::exchange(busy_, SIZE_MAX);
     if (busy >= rows_.size()) co_return;
-    for (Row& row : std::span(rows_).subspan(busy + 1)) forget(row);
+    from = busy + 1;
+    for (Row& row : std::span(rows_).first(asked).subspan(from)) forget(row);
     rounds_.terms.gives_way = false;
     rounds_.ask(rows_[busy]);
-    co_await rounds_.each([](Row&) {}, judge);
+    co_await rounds_.each(begin, judge, rows_.size());
   }
 }
 

@@ -179,6 +179,7 @@ class Batch {
   Instant timed_at_{};  // for that
   std::vector<Outcome>* happened_ = nullptr;  // in `past`: the outcomes of a store that counts
   std::vector<uint32_t> next_on_key_;         // by command; then by row, the first
+  Instant granted_at_ = kNever;  // its first key
   bool has_gathered_ = false;
   Instant extended_until_{};  // the deadline, by executions
 

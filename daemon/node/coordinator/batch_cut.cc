@@ -101,10 +101,13 @@ void Batch::give_up_commands() {
 void Batch::move_on(std::span<Command> leaving, Mode next_mode, Past next_past) {
   std::vector<Command> going;
   for (Command& command : leaving) {
-    const bool follows = !going.empty() && going.back().place + 1 == command.place;
+    const bool follows = !going.empty() && going.back().place + 1 == command.place &&
+                         connection_of(going.back().id) == connection_of(command.id);
     if (command.place != 0 && !follows && !next_past.is_bound()) answer(command, {});
     if (command.is_answered && !next_past.is_bound()) continue;
-    command.deadline = std::max(command.deadline + more_time_, extended_until());
+    // Not for each try of a transaction, which would never end.
+    if (!is_transaction_ || next_mode != mode)
+      command.deadline = std::max(command.deadline + more_time_, extended_until());
     command.has_joined = false;
     going.push_back(std::move(command));
     command.is_answered = true;
@@ -244,11 +247,12 @@ bool Batch::drop_overdue() {
   if (next != kNever) rounds_.wake_at(next);
   if (!has_dropped) return false;
   // What was sent goes on for the others. So does an ask on one key: if it began anew, the next
-  // deadline could end it again.
+  // deadline could end it again. But those that have joined may be blind, and need a later ballot.
   const bool goes_on = past.is_bound() || stage_ == Stage::kStoring || stage_ >= Stage::kDeciding;
   if (next == kNever) {
     drop_commands();
-  } else if (!goes_on && stage_ == Stage::kAsking && !is_transaction_ && rows_.size() == 1) {
+  } else if (!goes_on && stage_ == Stage::kAsking && !is_transaction_ && rows_.size() == 1 &&
+             !commands.back().has_joined) {
     std::erase_if(commands, std::mem_fn(&Command::is_answered));
   } else if (!goes_on) {
     carry_over(mode);
@@ -260,7 +264,9 @@ bool Batch::drop_overdue() {
 void Batch::look_at_late_keys() {
   const bool is_shared = is_transaction_ ? !are_alike() : rows_.size() > 1;
   if (!is_shared || (is_transaction_ && stage_ != Stage::kAsking)) return;
-  const Instant limit = rounds_.began + (is_transaction_ ? kLeaseMax : kResendAfter);
+  // Keys of a pipeline that are all slow go through together.
+  if (!is_transaction_ && granted_at_ == kNever) return;
+  const Instant limit = is_transaction_ ? rounds_.began + kLeaseMax : granted_at_ + kResendAfter;
   if (now() < limit) return rounds_.wake_at(limit);
   if (is_transaction_) return split();
   const auto late = std::ranges::find_if(rows_, &Row::is_open);
@@ -301,7 +307,7 @@ Instant Batch::extended_until() const {
 }
 
 Instant Batch::deadline_of(const Command& command) const {
-  const Instant deadline = std::max(command.deadline + more_time_, extended_until());
+  const Instant deadline = std::max({command.deadline + more_time_, extended_until(), resolving_until_});
   return locks_keys() && stage_ < Stage::kDeciding ? deadline - kCommitTimeMin : deadline;
 }
 

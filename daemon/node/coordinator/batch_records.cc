@@ -285,6 +285,7 @@ void Batch::take_time(const Row& row) {
 
 void Batch::grant(Row& row, Copy& base) {
   KeyRun& key = key_of(row);
+  granted_at_ = std::min(granted_at_, now());
   key.ballot = row.ballot;
   key.base = std::move(base);
   rounds_.close(row);

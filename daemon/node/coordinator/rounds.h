@@ -128,10 +128,11 @@ class Rounds final : public Part {
   // Called when the timer fires, before the rows are looked at.
   std::function<void()> on_wake;
 
-  // Has `begin` open each row or leave it, and tells `judge` their news until all are closed.
+  // Has `begin` open each row from `next` on, or leave it, and tells `judge` their news until all
+  // are closed.
   template <typename Begin, typename Judge>
-  Task<> each(Begin begin, Judge judge) {
-    for (size_t next = 0;;) {
+  Task<> each(Begin begin, Judge judge, size_t next = 0) {
+    for (;;) {
       shared_ballot_ = 0;
       while (next < rows.size() && has_room()) begin(rows[next++]);
       shared_ballot_.reset();

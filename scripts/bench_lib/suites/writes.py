@@ -28,6 +28,7 @@ def rows(options: Options) -> Rows:
     count, seconds = options.keys, options.seconds
     strings, numbers, hashes = Strings(count), counters(count), small_hashes(count)
     incr, hset = "INCR counter:@k SYNC", "HSET hash:@k field:@d v:@r SYNC"
+    set_value = f"SET value:@k {VALUE} SYNC"
     lock = f"SET lock:@k {VALUE.replace('@r', '@s')} NX PX 30000 SYNC"
 
     def row(title: str, goal: float, text: str, *steps: Step, depth: int = 1, keys: int = count) -> Row:
@@ -69,26 +70,36 @@ def rows(options: Options) -> Rows:
                 raise
             raise Failure("an endless script has succeeded")
 
-    yield row("SET", 1.4, f"SET value:@k {VALUE} SYNC", strings)
-    yield row("SET, 16 in flight", 1.0, f"SET value:@k {VALUE} SYNC", strings, depth=16)
+    yield row("SET", 1.6, set_value, strings)
+    yield row("SET, 16 in flight", 1.3, set_value, strings, depth=16)
     yield row("GET", 0.6, "GET value:@k", strings)
-    yield row("GET, 16 in flight", 0.75, "GET value:@k", strings, depth=16)
-    yield row("INCR", 1.3, incr, numbers)
-    yield row("INCR, 16 in flight", 0.6, incr, numbers, depth=16)
+    yield row("GET, 16 in flight", 0.7, "GET value:@k", strings, depth=16)
+    yield row("INCR", 1.6, incr, numbers)
+    yield row("INCR, 16 in flight", 1.1, incr, numbers, depth=16)
     yield row("INCR of one key", 1.0, "INCR hot SYNC")
-    yield row("HSET in small hashes", 1.3, hset, hashes)
-    yield row("GET and EXPIRE", 1.1, "GET session:@k ;; EXPIRE session:@s 3600 SYNC", Fill(count, "SET session:@k @v EX 3600"))
+    yield row("HSET in small hashes", 1.5, hset, hashes)
+    yield row("GET and EXPIRE", 1.2, "GET session:@k ;; EXPIRE session:@s 3600 SYNC", Fill(count, "SET session:@k @v EX 3600"))
     yield row("SET and DEL", 1.1, f"SET brief:@k {VALUE} SYNC ;; DEL brief:@s SYNC")
     yield row("MULTI over two keys", 0.7, transaction(2, "value"), strings)
     yield row("MULTI over the same two keys", 0.5, transaction(2, "hot"), keys=2)
     yield row("MSET of 10 keys", 0.5, f"MSET {f'value:@k {VALUE} ' * 10}SYNC", strings)
-    yield row("MGET of 10 keys", 0.55, "MGET" + " value:@k" * 10, strings)
+    yield row("MGET of 10 keys", 0.6, "MGET" + " value:@k" * 10, strings)
+    # A gain that needs three daemons, few keys, small values or many connections is none.
+    five = [Torc("torc on five", options.flags, size=5), *servers[1:]]
+    for title, others, load in [
+        ("SET on one connection", servers, Load(set_value, seconds, count, connections=1)),
+        ("SET of 10 kB", servers, Load(f"SET large:@k {'x' * 10_000}@r SYNC", seconds, count // 10)),
+        ("SET of new keys, 16 in flight", servers, Load(f"SET new:@k {VALUE} SYNC", seconds, NEW_KEYS, depth=16)),
+        ("SET on five daemons", five, Load(set_value, seconds, count)),
+        ("SET on five daemons, 16 in flight", five, Load(set_value, seconds, count, depth=16)),
+    ]:
+        yield Row(title, others, load)
     yield Row("`redis-cli --pipe` of SETs", servers, piped, [strings], at_least(1.0, ALSO))
     yield from beside_etcd([servers[0], Etcd("etcd")], 2, count, seconds)
     yield Row("INCR at two daemons, while the third stalls for 300 ms of each 400", clusters, beside_stalls, [numbers])
     yield Row("HSET at two daemons, beside runaway scripts at the third", clusters, beside_runaways, [hashes, RUNAWAY])
     # Keys with a short life come last, since their expiry would burden the rows that follow.
-    yield row("a limiter script", 1.1, f"{LIMITER} 1 limiter:@k 1000 SYNC", LIMITER)
-    yield row("SET NX PX of a new key, and the script that unlocks it", 1.1,
+    yield row("a limiter script", 1.4, f"{LIMITER} 1 limiter:@k 1000 SYNC", LIMITER)
+    yield row("SET NX PX of a new key, and the script that unlocks it", 1.3,
               f"{lock} ;; {UNLOCK} 1 lock:@s {VALUE.replace('@r', '@s')} SYNC", UNLOCK, keys=NEW_KEYS)
-    yield row("SET NX PX of a new key", 1.3, lock, keys=NEW_KEYS)
+    yield row("SET NX PX of a new key", 1.5, lock, keys=NEW_KEYS)
