@@ -1,11 +1,13 @@
 #include "storage/key_codec.h"
 
-#include <array>
+#include <bit>
 #include <cassert>
+#include <cstring>
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "storage/fixed_bytes.h"
 #include "storage/placed_keys.h"
 
 namespace torc::storage {
@@ -17,13 +19,14 @@ constexpr char kSummary = 's';
 constexpr char kTyped = 't';
 
 void append_big_endian(std::string& out, uint32_t number) {
-  for (int shift = 24; shift >= 0; shift -= 8) out.push_back(static_cast<char>(number >> shift));
+  append_fixed(out, std::byteswap(number));
 }
 
-uint32_t read_big_endian(std::string_view bytes) {
+// REQUIRES: the bytes are there.
+uint32_t read_big_endian(std::string_view bytes, size_t offset) {
   uint32_t number = 0;
-  for (size_t i = 0; i < sizeof(number); ++i) number = number << 8 | static_cast<uint8_t>(bytes[i]);
-  return number;
+  std::memcpy(&number, &bytes[offset], sizeof number);
+  return std::byteswap(number);
 }
 
 }  // namespace
@@ -39,17 +42,18 @@ uint32_t position_of(std::string_view key) {
 
 void append_data_key(std::string& out, uint32_t partition, std::string_view key) {
   assert(partition < kPartitionsMax);
-  const uint64_t numbers = uint64_t{partition} << 32 | position_of(key);
-  std::array<char, kDataPrefixBytes> prefix{kData};
-  for (size_t i = 1; i < prefix.size(); ++i)
-    prefix[i] = static_cast<char>(numbers >> (8 * (prefix.size() - 1 - i)));
-  out.append(prefix.data(), prefix.size());
-  out.append(key);
+  const uint64_t numbers = std::byteswap(uint64_t{partition} << 32 | position_of(key));
+  const size_t begin = out.size();
+  out.resize_and_overwrite(begin + kDataPrefixBytes + key.size(), [&](char* bytes, size_t size) {
+    bytes[begin] = kData;
+    std::memcpy(bytes + begin + 1, &numbers, sizeof numbers);
+    key.copy(bytes + begin + kDataPrefixBytes, key.size());
+    return size;
+  });
 }
 
 std::string data_key(uint32_t partition, std::string_view key) {
   std::string out;
-  out.reserve(kDataPrefixBytes + key.size());
   append_data_key(out, partition, key);
   return out;
 }
@@ -103,14 +107,14 @@ KeyRange typed_range() {
 
 std::optional<uint32_t> decode_typed_key(std::string_view engine_key) {
   if (engine_key.size() != 1 + sizeof(uint32_t) || engine_key[0] != kTyped) return std::nullopt;
-  return read_big_endian(engine_key.substr(1));
+  return read_big_endian(engine_key, 1);
 }
 
 std::optional<DataKey> decode_data_key(std::string_view engine_key) {
   if (engine_key.size() < kDataPrefixBytes || engine_key[0] != kData) return std::nullopt;
-  const uint32_t partition = read_big_endian(engine_key.substr(1));
+  const uint32_t partition = read_big_endian(engine_key, 1);
   if (partition >= kPartitionsMax) return std::nullopt;
-  return DataKey{partition, read_big_endian(engine_key.substr(1 + sizeof(uint32_t))),
+  return DataKey{partition, read_big_endian(engine_key, kPartitionPrefixBytes),
                  engine_key.substr(kDataPrefixBytes)};
 }
 

@@ -43,6 +43,32 @@ const char* nonsense_in(const RecordView& record) {
   return nullptr;
 }
 
+[[gnu::cold]] void refuse(Result<RecordView>& record, const char* what) {
+  record =
+      std::unexpected(Status(StatusCode::kCorruption, std::string("malformed record: ") + what));
+}
+
+// Each field of the view is written once, in place: to clear it first, or to copy it, takes longer
+// than all else. REQUIRES: the first byte is 0.
+Result<RecordView> parse_format_4(std::string_view encoded) {
+  FixedReader reader(encoded);
+  reader.take(1);
+  const auto flags = reader.take<uint8_t>();
+  const auto has = [flags](RecordFlag flag) { return (flags & flag) != 0; };
+  const auto version = reader.take<Version>();
+  const auto flush = has(kHasFlush) ? reader.take<uint64_t>() : 0;
+  const auto type = has(kHasType) ? reader.take<ValueType>() : ValueType::kString;
+  const auto expiry_ms = has(kHasExpiry) ? reader.take<uint64_t>() : 0;
+  const auto log = has(kHasLog) ? reader.take(reader.take<uint16_t>()) : std::string_view();
+  const auto lock = has(kHasLock) ? reader.take(reader.take<uint16_t>()) : std::string_view();
+  const auto causal = has(kHasCausal) ? reader.take(reader.take<uint32_t>()) : std::string_view();
+  Result<RecordView> record(std::in_place, version, has(kIsTombstone), reader.rest(), expiry_ms,
+                            causal, log, has(kIsShed), type, lock, std::nullopt, flush);
+  if (const char* const what = reader.is_sound() ? nonsense_in(*record) : "it is cut off")
+    refuse(record, what);
+  return record;
+}
+
 }  // namespace
 
 bool RecordView::operator==(const RecordView& other) const {
@@ -73,29 +99,8 @@ bool RecordView::is_live(uint64_t now_ms) const {
 }
 
 Result<RecordView> RecordView::parse(std::string_view encoded) {
-  if (!encoded.empty() && encoded.front() != 0) return parse_old(encoded);
-  // Built in place: to copy a view that was just written stalls the processor.
-  Result<RecordView> record;
-  if (encoded.empty()) return record;
-  FixedReader reader(encoded.substr(1));
-  const auto flags = reader.take<uint8_t>();
-  record->version.hlc = reader.take<uint64_t>();
-  record->version.node.value = reader.take<uint64_t>();
-  record->tombstone = (flags & kIsTombstone) != 0;
-  record->is_shed = (flags & kIsShed) != 0;
-  if ((flags & kHasFlush) != 0) record->flush = reader.take<uint64_t>();
-  if ((flags & kHasType) != 0) record->type = reader.take<ValueType>();
-  if ((flags & kHasExpiry) != 0) record->expiry_ms = reader.take<uint64_t>();
-  if ((flags & kHasLog) != 0) record->log = reader.take(reader.take<uint16_t>());
-  if ((flags & kHasLock) != 0) record->lock = reader.take(reader.take<uint16_t>());
-  if ((flags & kHasCausal) != 0) record->causal = reader.take(reader.take<uint32_t>());
-  record->value = reader.rest();
-  const char* const what = reader.is_sound() ? nonsense_in(*record) : "it is cut off";
-  if (what != nullptr) {
-    record =
-        std::unexpected(Status(StatusCode::kCorruption, std::string("malformed record: ") + what));
-  }
-  return record;
+  if (encoded.empty()) return {};
+  return encoded.front() == 0 ? parse_format_4(encoded) : parse_old(encoded);
 }
 
 bool is_bare_value(std::string_view encoded) {
