@@ -1,6 +1,7 @@
 #include "storage/batch.h"
 
 #include <algorithm>
+#include <bit>
 #include <cassert>
 #include <iterator>
 #include <span>
@@ -69,7 +70,7 @@ Batch::Batch(std::vector<StorageRequest> requests, Overview* overview)
   for (const StorageRequest& request : requests_) keys_max += keys_named_by(request);
   keys_.reserve(keys_max);
   slot_order_.reserve(keys_max);
-  slot_of_key_.reserve(keys_max);
+  slot_of_key_.assign(std::bit_ceil(2 * keys_max), kNoSlot);
   slots_.reserve(keys_max);
   results_.reserve(requests_.size());
   needs_.reserve(requests_.size());
@@ -111,18 +112,18 @@ Batch::Batch(std::vector<StorageRequest> requests, Overview* overview)
   for (Slot& slot : slots_) use_head(slot);
 }
 
-Batch::Slot& Batch::add_key(std::string key) {
-  assert(keys_.size() < keys_.capacity());
-  keys_.push_back(std::move(key));
-  const auto [it, inserted] =
-      slot_of_key_.try_emplace(keys_.back(), static_cast<uint32_t>(slots_.size()));
-  if (inserted) {
+Batch::Slot& Batch::add_key(std::string&& key) {
+  const size_t mask = slot_of_key_.size() - 1;
+  size_t at = std::hash<std::string>()(key) & mask;
+  while (slot_of_key_[at] != kNoSlot && keys_[slot_of_key_[at]] != key) at = (at + 1) & mask;
+  uint32_t& number = slot_of_key_[at];
+  if (number == kNoSlot) {
+    number = static_cast<uint32_t>(slots_.size());
+    keys_.push_back(std::move(key));
     slots_.emplace_back();
-  } else {
-    keys_.pop_back();
   }
-  slot_order_.push_back(it->second);
-  Slot& slot = slots_[it->second];
+  slot_order_.push_back(number);
+  Slot& slot = slots_[number];
   ++slot.uses_left;
   return slot;
 }
@@ -140,8 +141,10 @@ void Batch::prepare(const MergeRecord& merge, Slot& slot) {
       record->version.hlc > overview_->bounds.of(merge.partition) &&
       !overview_->flushes->hides(engine_key, merge.record)) {
     slot.is_wanted = false;
+    if (!merge.must_be_held) slot.unseen_by = record->version;
+  } else if (is_first) {
+    slot.head = overview_->heads.find(engine_key);
   }
-  if (is_first) slot.head = overview_->heads.find(engine_key);
   if (slot.head != nullptr && !slot.head->is_enough_for(*record)) slot.head = nullptr;
   overview_->bounds.raise(merge.partition, newest_hlc(*record));
   if (record->flush != 0) overview_->flush_bounds.raise(merge.partition, record->flush);
@@ -220,7 +223,15 @@ std::vector<StorageRequest> Batch::cut_behind(size_t count) {
 Batch::Slot& Batch::next_slot() {
   Slot& slot = slots_[slot_order_[slots_used_++]];
   --slot.uses_left;
+  slot.unseen_by = {};
   return slot;
+}
+
+void Batch::store(Slot& slot, std::string&& record) {
+  slot.changed = true;
+  changes_records_ = true;
+  slot.left_out = 0;
+  *slot.value = std::move(record);
 }
 
 void Batch::run() {
@@ -263,7 +274,14 @@ Result<ReadRecordResult> Batch::run_one(const ReadRecord& request) {
 Result<MergeRecordsResult> Batch::run_one(MergeRecords& request) {
   MergeRecordsResult many;
   many.results.reserve(request.merges.size());
-  for (MergeRecord& merge : request.merges) many.results.push_back(run_one(merge));
+  for (MergeRecord& merge : request.merges) {
+    if (const Version version = slots_[slot_order_[slots_used_]].unseen_by) {  // nothing to join
+      store(next_slot(), std::move(merge.record));
+      many.results.emplace_back(std::in_place, version);
+    } else {
+      many.results.push_back(run_one(merge));
+    }
+  }
   return many;
 }
 
@@ -305,11 +323,8 @@ Result<MergeRecordResult> Batch::run_one(MergeRecord& request) {
     result.key = request.key;
   }
 
-  slot.changed = true;
-  changes_records_ = true;
   if (joined.tombstone && !stored->tombstone) deleted_bytes_ += slot.bytes();
-  slot.left_out = 0;
-  *slot.value = joined == *incoming ? std::move(request.record) : encode(joined);
+  store(slot, joined == *incoming ? std::move(request.record) : encode(joined));
   return result;
 }
 
@@ -353,8 +368,9 @@ std::vector<Mutation> Batch::take_mutations() {
   for (size_t i = 0; i < slots_.size(); ++i) {
     Slot& slot = slots_[i];
     if (!slot.changed) continue;
-    if (mutations.empty()) mutations.reserve(slots_.size() - i + 1);  // and the summary
-    mutations.push_back({std::move(keys_[i]), *std::move(slot.value)});
+    if (mutations.empty())
+      mutations.reserve(slots_.size() - i + 2);  // and the summary and the disk mark
+    mutations.emplace_back(std::move(keys_[i]), *std::move(slot.value));
   }
   return mutations;
 }

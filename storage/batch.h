@@ -7,7 +7,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <vector>
 
 #include "storage/engine.h"
@@ -72,6 +71,8 @@ class Batch {
     const LargeHeads::Head* head = nullptr;
     size_t left_out = 0;  // bytes that `value` lacks, since it is such a head
     bool changed = false;
+    // Until the first request has run: its version, if it replaces the record unseen.
+    Version unseen_by{};
 
     // Of the record. REQUIRES: `value` is no error.
     size_t bytes() const { return *value ? (*value)->size() + left_out : 0; }
@@ -89,10 +90,11 @@ class Batch {
   std::vector<StorageRequest> cut_behind(size_t count);
 
   // Keys are handed out in the order in which run() asks for their slots again.
-  Slot& add_key(std::string key);
+  Slot& add_key(std::string&& key);
   void prepare(const MergeRecord& merge, Slot& slot);
   static void use_head(Slot& slot);
   Slot& next_slot();
+  void store(Slot& slot, std::string&& record);
 
   Result<ReadRecordResult> run_one(const ReadRecord& request);
   Result<MergeRecordResult> run_one(MergeRecord& request);
@@ -104,9 +106,10 @@ class Batch {
   Overview* const overview_;
   std::vector<StorageRequest> requests_;
   std::vector<StorageResult> results_;
-  std::vector<std::string>
-      keys_;  // by slot; reserved up front, so that slot_of_key_ may point into it
-  std::unordered_map<std::string_view, uint32_t> slot_of_key_;
+  std::vector<std::string> keys_;  // by slot
+  // A hash table with linear probing, at most half full.
+  static constexpr uint32_t kNoSlot = UINT32_MAX;
+  std::vector<uint32_t> slot_of_key_;
   std::vector<Slot> slots_;
   std::vector<uint32_t> slot_order_;
   std::vector<Needs> needs_;  // by request

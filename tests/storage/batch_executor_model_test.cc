@@ -45,6 +45,11 @@ struct Expected {
     return result.stored == joined.version &&
            result.existed == (incoming.tombstone && old.is_live(merge.now_ms));
   }
+  bool operator()(const MergeRecords& many, const MergeRecordsResult& result) const {
+    return std::ranges::equal(many.merges, result.results, [this](auto& merge, auto& merged) {
+      return merged && (*this)(merge, *merged);
+    });
+  }
   bool operator()(const ReadMeta& read, const ReadMetaResult& result) const {
     std::vector<std::optional<std::string>> values;
     for (const std::string& name : read.names) {
@@ -69,7 +74,7 @@ std::string any_key() {
 
 StorageRequest any_request(uint64_t tag, bool reads_only) {
   const auto partition = *rc::gen::inRange<uint32_t>(0, 3);
-  switch (*rc::gen::inRange(0, reads_only ? 3 : 8)) {
+  switch (*rc::gen::inRange(0, reads_only ? 3 : 9)) {
     case 0:
       return {tag, ReadRecord{partition, any_key()}};
     case 1:
@@ -78,6 +83,15 @@ StorageRequest any_request(uint64_t tag, bool reads_only) {
       return {tag, ReadUsage{}};
     case 3:
       return {tag, WriteMeta{{{any_key(), std::to_string(tag)}, {any_key(), "x"}}}};
+    case 4: {
+      MergeRecords many;
+      for (int i = *rc::gen::inRange(1, 6); i > 0; --i) {
+        const std::string record = encode(any_record());
+        if (!record.empty())
+          many.merges.push_back({partition, any_key(), record, 0, Origin::kClient});
+      }
+      return {tag, std::move(many)};
+    }
     default: {
       const std::string record = encode(any_record());
       if (record.empty()) return {tag, ReadRecord{partition, any_key()}};
