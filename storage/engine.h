@@ -72,19 +72,19 @@ class Engine {
     return std::move(multi_get(std::span(&key, 1)).front());
   }
 
-  // Appends the value, or the beginning of a large one, if it is cached, and returns its whole
-  // length; nullopt: multi_get() has to look. Takes a microsecond. Any thread.
-  virtual std::optional<size_t> append_cached(std::string_view /*key*/, std::string& /*out*/) {
-    return {};
-  }
+  // Visits those of the keys that are cached, in order; for the others multi_get() has to look. Of
+  // a large value, `found` is the beginning. The visitor must be quick, and must not call the
+  // engine. Any thread.
+  using CacheVisitor = std::function<void(size_t index, std::string_view found, size_t bytes)>;
+  virtual void visit_cached(std::span<const std::string_view> /*keys*/,
+                            const CacheVisitor& /*visit*/) {}
   std::optional<CachedValue> find_cached(std::string_view key) {
-    CachedValue cached;
-    const std::optional<size_t> bytes = append_cached(key, cached.bytes);
-    cached.left_out = bytes.value_or(0) - cached.bytes.size();
-    return bytes ? std::optional(std::move(cached)) : std::nullopt;
+    std::optional<CachedValue> cached;
+    visit_cached(std::span(&key, 1), [&](size_t, std::string_view found, size_t bytes) {
+      cached = CachedValue{std::string(found), bytes - found.size()};
+    });
+    return cached;
   }
-  // These keys will soon be looked up in the cache.
-  virtual void prefetch(std::span<const std::string_view> /*keys*/) {}
 
   // Applies all mutations or none. With sync, waits until they are durable.
   virtual Status write(std::span<const Mutation> mutations, bool sync) = 0;

@@ -11,18 +11,19 @@
 namespace torc::storage {
 namespace {
 
-// `found` is the item's record, of so many bytes, or its beginning. Returns how much of it to keep.
-size_t measure(const ReadRecords& request, ReadRecords::Item& item, std::string_view found,
-               size_t bytes) {
+// `found` is the item's record, of so many bytes, or its beginning. Keeps what is wanted of it.
+void take(ReadRecords& request, ReadRecords::Item& item, std::string_view found, size_t bytes) {
   const auto record = RecordView::parse(found);
-  if (!record) return 0;
+  if (!record) return;
   const bool fits = bytes <= request.record_bytes_max;
   const size_t kept =
       item.wanted == Wanted::kWhole && fits ? bytes : found.size() - record->value.size();
-  if (kept > found.size()) return 0;
+  if (kept > found.size()) return;
   item.is_read = true;
   item.bytes = static_cast<uint32_t>(bytes);
-  return item.kept = kept <= request.record_bytes_max ? static_cast<uint32_t>(kept) : 0;
+  item.begin = static_cast<uint32_t>(request.records.size());
+  item.kept = kept <= request.record_bytes_max ? static_cast<uint32_t>(kept) : 0;
+  request.records.append(found.data(), item.kept);
 }
 
 }  // namespace
@@ -36,23 +37,19 @@ void skip_untyped(const TypedKeys& typed, ReadRecords& request) {
 
 bool read_cached_records(Engine& engine, ReadRecords& request) {
   std::vector<std::string_view> keys;
+  std::vector<ReadRecords::Item*> items;
   keys.reserve(request.items.size());
+  items.reserve(request.items.size());
   for (size_t i = 0; i < request.items.size(); ++i) {
-    if (!request.items[i].is_read) keys.push_back(request.key_of(i));
+    if (request.items[i].is_read) continue;
+    keys.push_back(request.key_of(i));
+    items.push_back(&request.items[i]);
   }
-  engine.prefetch(keys);
   constexpr size_t kUsualRecordBytes = 128;
   request.records.reserve(keys.size() * kUsualRecordBytes);
-  auto key = keys.begin();
-  for (ReadRecords::Item& item : request.items) {
-    if (item.is_read) continue;
-    std::string& records = request.records;
-    item.begin = static_cast<uint32_t>(records.size());
-    if (const auto bytes = engine.append_cached(*key++, records)) {
-      const std::string_view found = std::string_view(records).substr(item.begin);
-      records.resize(item.begin + measure(request, item, found, *bytes));
-    }
-  }
+  engine.visit_cached(keys, [&](size_t index, std::string_view found, size_t bytes) {
+    take(request, *items[index], found, bytes);
+  });
   return std::ranges::all_of(request.items, &ReadRecords::Item::is_read);
 }
 
@@ -74,8 +71,7 @@ void read_records(Engine& engine, ReadRecords& request, size_t value_bytes_max) 
       // On disk an empty value is damage: an absent record is not stored.
       if (!value || (*value && (*value)->empty())) continue;
       const std::string_view found = *value ? std::string_view(**value) : std::string_view();
-      asked.begin = static_cast<uint32_t>(request.records.size());
-      request.records += found.substr(0, measure(request, asked, found, found.size()));
+      take(request, asked, found, found.size());
       loaded_bytes += found.size();
     }
   }

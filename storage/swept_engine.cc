@@ -1,6 +1,7 @@
 #include "storage/swept_engine.h"
 
 #include <algorithm>
+#include <functional>
 #include <string>
 
 #include "storage/key_codec.h"
@@ -80,12 +81,11 @@ std::vector<Result<std::optional<std::string>>> SweptEngine::multi_get(
   return values;
 }
 
-std::optional<size_t> SweptEngine::append_cached(std::string_view key, std::string& out) {
-  const size_t begin = out.size();
-  const auto bytes = engine_.append_cached(key, out);
-  if (!bytes || !hides(key, std::string_view(out).substr(begin))) return bytes;
-  out.resize(begin);
-  return std::nullopt;
+void SweptEngine::visit_cached(std::span<const std::string_view> keys, const CacheVisitor& visit) {
+  const auto visit_kept = [&](size_t index, std::string_view found, size_t bytes) {
+    if (!hides(keys[index], found)) visit(index, found, bytes);
+  };
+  engine_.visit_cached(keys, std::cref(visit_kept));
 }
 
 Status SweptEngine::scan(std::string_view begin, std::string_view end, const Visitor& visit,

@@ -35,8 +35,7 @@ class SweptEngine final : public Engine {
 
   std::vector<Result<std::optional<std::string>>> multi_get(
       std::span<const std::string> keys) override;
-  std::optional<size_t> append_cached(std::string_view key, std::string& out) override;
-  void prefetch(std::span<const std::string_view> keys) override { engine_.prefetch(keys); }
+  void visit_cached(std::span<const std::string_view> keys, const CacheVisitor& visit) override;
   using Engine::scan;
   Status scan(std::string_view begin, std::string_view end, const Visitor& visit,
               const Snapshot* at) override;

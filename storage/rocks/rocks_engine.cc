@@ -29,6 +29,7 @@
 #include "storage/rocks/store_files.h"
 #include "storage/rocks/sweep_filter.h"
 #include "storage/rocks/value_cache.h"
+#include "storage/rocks/write_batch.h"
 
 namespace torc::storage {
 namespace {
@@ -98,8 +99,8 @@ struct RocksEngine::Impl {
   bool takes_last_write() const {
     return has_written && can_create_files(db->GetName()) && !jobs->figures().is_stalled;
   }
-  rocksdb::WriteBatch new_batch(size_t bytes = 0) const {
-    rocksdb::WriteBatch batch(bytes);
+  rocksdb::WriteBatch new_batch() const {
+    rocksdb::WriteBatch batch;
     batch.PutLogData(log_stamp);
     return batch;
   }
@@ -233,8 +234,12 @@ std::vector<Result<std::optional<std::string>>> RocksEngine::multi_get(
   std::vector<Miss> misses;
   std::vector<rocksdb::Slice> slices;
   bool has_large = false;
-  prefetch(std::vector<std::string_view>(keys.begin(), keys.end()));
+  visit_cached(std::vector<std::string_view>(keys.begin(), keys.end()),
+               [&](size_t i, std::string_view found, size_t bytes) {
+                 if (found.size() == bytes) results[i]->emplace(found);
+               });
   for (size_t i = 0; i < keys.size(); ++i) {
+    if (*results[i]) continue;
     Miss miss{i, 0};
     auto cached = impl_->values.find(keys[i], miss.ticket);
     if (cached && cached->left_out == 0) {
@@ -278,41 +283,19 @@ std::vector<Result<std::optional<std::string>>> RocksEngine::multi_get(
   return results;
 }
 
-std::optional<size_t> RocksEngine::append_cached(std::string_view key, std::string& out) {
-  return impl_->values.append(key, out);
-}
-
-void RocksEngine::prefetch(std::span<const std::string_view> keys) {
-  impl_->values.prefetch(keys);
+void RocksEngine::visit_cached(std::span<const std::string_view> keys, const CacheVisitor& visit) {
+  impl_->values.visit(keys, visit);
 }
 
 Status RocksEngine::write(std::span<const Mutation> mutations, bool sync) {
-  constexpr size_t kBytesPerMutation = 16;  // type and lengths, generously
-  size_t bytes = 64;
-  for (const Mutation& mutation : mutations) {
-    bytes +=
-        kBytesPerMutation + mutation.key.size() + (mutation.value ? mutation.value->size() : 0);
-  }
-  rocksdb::WriteBatch batch = impl_->new_batch(bytes);
-  impl_->logged->add_if_due(*this, batch);
-  for (const Mutation& mutation : mutations) {
-    const rocksdb::Status added =
-        mutation.value ? batch.Put(mutation.key, *mutation.value) : batch.Delete(mutation.key);
-    if (!added.ok()) return from_rocks(added);
-  }
+  rocksdb::WriteBatch first = impl_->new_batch();
+  impl_->logged->add_if_due(*this, first);
+  rocksdb::WriteBatch batch = with_mutations(first, mutations);
   std::vector<std::string_view> keys(mutations.size());
   std::ranges::transform(mutations, keys.begin(), &Mutation::key);
   const Status written = impl_->write(batch, sync, keys);
   impl_->logged->note_write(written);
-  prefetch(keys);
-  for (const Mutation& mutation : mutations) {
-    // After a failed write, only the map knows what is stored.
-    if (written.ok() && mutation.value && !mutation.is_cold) {
-      impl_->values.put(mutation.key, *mutation.value);
-    } else {
-      impl_->values.erase(mutation.key);
-    }
-  }
+  impl_->values.note_write(mutations, written.ok());
   if (written.ok() && !mutations.empty()) log_keys_if_due();  // this write may have begun a log
   return written;
 }

@@ -50,8 +50,7 @@ class RocksEngine : public Engine {
 
   std::vector<Result<std::optional<std::string>>> multi_get(
       std::span<const std::string> keys) override;
-  std::optional<size_t> append_cached(std::string_view key, std::string& out) override;
-  void prefetch(std::span<const std::string_view> keys) override;
+  void visit_cached(std::span<const std::string_view> keys, const CacheVisitor& visit) override;
   Status write(std::span<const Mutation> mutations, bool sync) override;
   Status sync() override;
   using Engine::scan;

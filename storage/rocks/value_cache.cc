@@ -10,6 +10,7 @@
 #include <cstring>
 #include <memory>
 #include <new>
+#include <ranges>
 
 #include "storage/key_codec.h"
 
@@ -80,18 +81,31 @@ ValueCache::ValueCache(size_t bytes_max) : shards_(kShards) {
   for (Shard& shard : shards_) shard.allocate(bytes_max / kShards);
 }
 
-// First all buckets, then the entries that they name: the waits for memory overlap.
-void ValueCache::prefetch(std::span<const std::string_view> keys) {
+// First all buckets are prefetched, then the entries that they name: the waits for memory overlap.
+template <typename Keys, typename Work>
+void ValueCache::for_each_locked(const Keys& keys, Work work) {
   constexpr size_t kAtOnce = 64;
-  for (; !keys.empty(); keys = keys.subspan(std::min(keys.size(), kAtOnce))) {
+  for (size_t first = 0; first < keys.size(); first += kAtOnce) {
     std::array<uint64_t, kAtOnce> hashes;
-    const size_t count = std::min(keys.size(), kAtOnce);
+    const size_t count = std::min(keys.size() - first, kAtOnce);
     for (size_t i = 0; i < count; ++i) {
-      hashes[i] = hash_of(keys[i]);
+      hashes[i] = hash_of(keys[first + i]);
       shard_of(hashes[i]).prefetch_bucket(hashes[i]);
     }
     for (size_t i = 0; i < count && count > 1; ++i) shard_of(hashes[i]).prefetch_entry(hashes[i]);
+    for (size_t i = 0; i < count; ++i) {
+      Shard& shard = shard_of(hashes[i]);
+      const std::lock_guard lock(shard.mutex);
+      work(shard, first + i, hashes[i]);
+    }
   }
+}
+
+void ValueCache::visit(std::span<const std::string_view> keys,
+                       const Engine::CacheVisitor& visitor) {
+  for_each_locked(keys, [&](Shard& shard, size_t i, uint64_t hash) {
+    if (const auto found = shard.find(keys[i], hash)) visitor(i, found->kept, found->bytes);
+  });
 }
 
 std::optional<CachedValue> ValueCache::find(std::string_view key, Ticket& ticket) {
@@ -99,14 +113,9 @@ std::optional<CachedValue> ValueCache::find(std::string_view key, Ticket& ticket
   Shard& shard = shard_of(hash);
   const std::lock_guard lock(shard.mutex);
   ticket = shard.writes;
-  return shard.find(key, hash);
-}
-
-std::optional<size_t> ValueCache::append(std::string_view key, std::string& out) {
-  const uint64_t hash = hash_of(key);
-  Shard& shard = shard_of(hash);
-  const std::lock_guard lock(shard.mutex);
-  return shard.copy(key, hash, out);
+  const auto found = shard.find(key, hash);
+  if (!found) return std::nullopt;
+  return CachedValue{std::string(found->kept), found->bytes - found->kept.size()};
 }
 
 std::optional<std::string> ValueCache::fill(std::string_view key,
@@ -114,11 +123,10 @@ std::optional<std::string> ValueCache::fill(std::string_view key,
   const uint64_t hash = hash_of(key);
   Shard& shard = shard_of(hash);
   const std::lock_guard lock(shard.mutex);
-  std::optional<CachedValue> cached = shard.find(key, hash);
-  if (cached && cached->left_out == 0) return std::move(cached->bytes);
-  const bool agrees = cached ? value && value->size() == kPrefixBytes + cached->left_out &&
-                                   value->starts_with(cached->bytes)
-                             : !value;
+  const auto cached = shard.find(key, hash);
+  if (cached && cached->kept.size() == cached->bytes) return std::string(cached->kept);
+  const bool agrees =
+      cached ? value && value->size() == cached->bytes && value->starts_with(cached->kept) : !value;
   if (agrees) return std::nullopt;
   if (!cached && shard.writes == ticket) {
     shard.put(key, *value, hash);
@@ -130,20 +138,17 @@ std::optional<std::string> ValueCache::fill(std::string_view key,
   return std::nullopt;
 }
 
-void ValueCache::put(std::string_view key, std::string_view value) {
-  const uint64_t hash = hash_of(key);
-  Shard& shard = shard_of(hash);
-  const std::lock_guard lock(shard.mutex);
-  ++shard.writes;
-  shard.put(key, value, hash);
-}
-
-void ValueCache::erase(std::string_view key) {
-  const uint64_t hash = hash_of(key);
-  Shard& shard = shard_of(hash);
-  const std::lock_guard lock(shard.mutex);
-  ++shard.writes;
-  shard.erase(key, hash);
+void ValueCache::note_write(std::span<const Mutation> mutations, bool has_succeeded) {
+  const auto keys = mutations | std::views::transform(&Mutation::key);
+  for_each_locked(keys, [&](Shard& shard, size_t i, uint64_t hash) {
+    const Mutation& mutation = mutations[i];
+    ++shard.writes;
+    if (has_succeeded && mutation.value && !mutation.is_cold) {
+      shard.put(mutation.key, *mutation.value, hash);
+    } else {
+      shard.erase(mutation.key, hash);
+    }
+  });
 }
 
 void ValueCache::erase_range(std::string_view begin, std::string_view end) {
@@ -169,59 +174,54 @@ void ValueCache::Shard::allocate(size_t bytes_max) {
   head_ = 2 * words_;  // a lap ahead of the empty slots
 }
 
-std::optional<CachedValue> ValueCache::Shard::find(std::string_view key, uint64_t hash) {
-  CachedValue value;
-  const std::optional<size_t> bytes = copy(key, hash, value.bytes);
-  if (!bytes) return std::nullopt;
-  value.left_out = *bytes - value.bytes.size();
-  return value;
-}
-
-std::optional<size_t> ValueCache::Shard::copy(std::string_view key, uint64_t hash,
-                                              std::string& out) {
+std::optional<ValueCache::Shard::Found> ValueCache::Shard::find(std::string_view key,
+                                                                uint64_t hash) {
   Slot* const slot = slot_of(key, hash);
   if (slot == nullptr) return std::nullopt;
-  Entry& entry = entry_of(*slot);
-  const size_t begin = out.size();
-  const size_t bytes = entry.value_bytes;
-  out += entry.kept();
-  if (is_old(*slot)) *slot = append(key, std::string_view(out).substr(begin), bytes, hash);
-  return bytes;
+  Entry* entry = &entry_of(*slot);
+  if (is_old(*slot)) {
+    append(*slot, key, entry->kept(), entry->value_bytes, hash);
+    entry = &entry_of(*slot);
+  }
+  return Found{entry->kept(), entry->value_bytes};
 }
 
 void ValueCache::Shard::put(std::string_view key, std::string_view value, uint64_t hash) {
   const std::string_view kept = value.substr(0, kept_bytes(value.size()));
   Slot* slot = slot_of(key, hash);
   if (slot == nullptr) {
-    slot = std::ranges::min_element(bucket_of(hash).slots);
+    slot =
+        std::ranges::min_element(bucket_of(hash).slots, {}, [](const Slot& s) { return s.load(); });
   } else if (Entry& entry = entry_of(*slot); entry.value_bytes == value.size() && !is_old(*slot)) {
     kept.copy(entry.bytes() + entry.key_bytes, kept.size());
     return;
   }
-  *slot = append(key, kept, value.size(), hash);
+  append(*slot, key, kept, value.size(), hash);
 }
 
 void ValueCache::Shard::erase(std::string_view key, uint64_t hash) {
-  if (Slot* const slot = slot_of(key, hash); slot != nullptr) *slot = 0;
+  if (Slot* const slot = slot_of(key, hash); slot != nullptr)
+    slot->store(0, std::memory_order_relaxed);
 }
 
 ValueCache::Slot* ValueCache::Shard::slot_of(std::string_view key, uint64_t hash) {
-  for (Slot& slot : bucket_of(hash).slots) {
+  for (Slot& place : bucket_of(hash).slots) {
+    const uint64_t slot = place.load(std::memory_order_relaxed);
     if ((slot & kTagMask) != tag_of(hash)) continue;
     const uint64_t position = position_of(slot);
     // The table is seldom in the processor's cache, and seldom needed.
     const bool is_there =
         head_ - position <= words_ &&
         (position >= last_erased_ || position >= erased_[prefix_of(key) % kGroups]);
-    if (is_there && entry_of(slot).key() == key) return &slot;
+    if (is_there && entry_of(slot).key() == key) return &place;
   }
   return nullptr;
 }
 
 void ValueCache::Shard::prefetch_entry(uint64_t hash) {
   constexpr size_t kLineBytes = 64;
-  const std::lock_guard lock(mutex);
-  for (const Slot slot : bucket_of(hash).slots) {
+  for (const Slot& place : bucket_of(hash).slots) {
+    const uint64_t slot = place.load(std::memory_order_relaxed);
     if ((slot & kTagMask) != tag_of(hash)) continue;
     const auto* const entry = reinterpret_cast<const char*>(&entry_of(slot));
     for (size_t line = 0; line < 3; ++line) __builtin_prefetch(entry + line * kLineBytes);
@@ -229,28 +229,28 @@ void ValueCache::Shard::prefetch_entry(uint64_t hash) {
   }
 }
 
-ValueCache::Shard::Entry& ValueCache::Shard::entry_of(Slot slot) {
+ValueCache::Shard::Entry& ValueCache::Shard::entry_of(uint64_t slot) {
   return reinterpret_cast<Entry&>(log_[position_of(slot) % words_]);
 }
 
 // In the last quarter of the ring, as seen from the head.
-bool ValueCache::Shard::is_old(Slot slot) const {
+bool ValueCache::Shard::is_old(uint64_t slot) const {
   return head_ - position_of(slot) > words_ / 4 * 3;
 }
 
-ValueCache::Slot ValueCache::Shard::append(std::string_view key, std::string_view kept,
-                                           size_t value_bytes, uint64_t hash) {
+void ValueCache::Shard::append(Slot& slot, std::string_view key, std::string_view kept,
+                               size_t value_bytes, uint64_t hash) {
   const size_t words = (sizeof(Entry) + key.size() + kept.size() + kWordBytes - 1) / kWordBytes;
-  if (words > words_) return 0;
+  if (words > words_) return slot.store(0, std::memory_order_relaxed);
   const size_t at = head_ % words_;
   if (at + words > words_) head_ += words_ - at;  // an entry is in one piece
-  const Slot slot = head_ << kTagBits | tag_of(hash);
+  slot.store(head_ << kTagBits | tag_of(hash), std::memory_order_relaxed);
   Entry* const entry = new (&log_[head_ % words_])
       Entry{static_cast<uint32_t>(key.size()), static_cast<uint32_t>(value_bytes)};
   key.copy(entry->bytes(), key.size());
-  kept.copy(entry->bytes() + key.size(), kept.size());
+  // If the new entry overlaps the one that it renews, it begins no later.
+  std::string_view::traits_type::move(entry->bytes() + key.size(), kept.data(), kept.size());
   head_ += words;
-  return slot;
 }
 
 }  // namespace torc::storage

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
@@ -35,25 +36,23 @@ class ValueCache {
   // Takes at most `bytes_max` bytes of memory, but at least 9 KiB, and only as they are used.
   explicit ValueCache(size_t bytes_max);
 
-  // The keys will soon be looked up: the processor begins to load them.
-  void prefetch(std::span<const std::string_view> keys);
+  // As Engine::visit_cached().
+  void visit(std::span<const std::string_view> keys, const Engine::CacheVisitor& visitor);
 
   // How often this part of the map had been written when the key was looked up; for fill().
   using Ticket = uint64_t;
 
   // Who needs more than this reads the map, and passes the result to fill() with this ticket.
   std::optional<CachedValue> find(std::string_view key, Ticket& ticket);
-  // As Engine::append_cached().
-  std::optional<size_t> append(std::string_view key, std::string& out);
   // No `value`: the map has none, or cannot read it. Returns the whole value that was cached
   // meanwhile, if any. The reader must use that one: the map can be one write ahead of the cache,
   // and the next reader would see the key go back.
   std::optional<std::string> fill(std::string_view key, std::optional<std::string_view> value,
                                   Ticket ticket);
 
-  // The map was written to. REQUIRES: one thread at a time.
-  void put(std::string_view key, std::string_view value);
-  void erase(std::string_view key);
+  // The map was written to. If that has failed, only the map knows what is stored. REQUIRES: one
+  // thread at a time, here and below.
+  void note_write(std::span<const Mutation> mutations, bool has_succeeded);
   // [begin, end), whose end is not empty. Takes no longer for a large cache. Unless the range is
   // one of whole partitions, other keys are forgotten as well.
   void erase_range(std::string_view begin, std::string_view end);
@@ -65,7 +64,8 @@ class ValueCache {
 
   // The position of an entry, and in the lowest kTagBits bits a part of its key's hash, which
   // tells most other keys without a look at the log. 0: empty. The oldest entry has the lowest.
-  using Slot = uint64_t;
+  // Only prefetch_entry() reads it without the lock.
+  using Slot = std::atomic<uint64_t>;
   // The slots of keys with the same hash, as far as the index uses it. A new key takes the oldest.
   struct Bucket {
     Slot slots[8];  // one cache line of the processor
@@ -78,10 +78,14 @@ class ValueCache {
    public:
     void allocate(size_t bytes_max);
 
-    void prefetch_bucket(uint64_t hash) const { __builtin_prefetch(&index_[hash % buckets_]); }
-    void prefetch_entry(uint64_t hash);  // takes the lock
-    std::optional<CachedValue> find(std::string_view key, uint64_t hash);
-    std::optional<size_t> copy(std::string_view key, uint64_t hash, std::string& out);
+    void prefetch_bucket(uint64_t hash) { __builtin_prefetch(&bucket_of(hash)); }
+    void prefetch_entry(uint64_t hash);
+    // The others need the lock.
+    struct Found {
+      std::string_view kept;  // valid until the next call
+      size_t bytes;
+    };
+    std::optional<Found> find(std::string_view key, uint64_t hash);
     void put(std::string_view key, std::string_view value, uint64_t hash);
     void erase(std::string_view key, uint64_t hash);
     void erase_group(size_t group) { last_erased_ = erased_[group] = head_; }
@@ -92,11 +96,13 @@ class ValueCache {
    private:
     struct Entry;
 
-    Bucket& bucket_of(uint64_t hash) { return index_[hash % buckets_]; }
+    Bucket& bucket_of(uint64_t hash) { return index_[(hash & UINT32_MAX) * buckets_ >> 32]; }
     Slot* slot_of(std::string_view key, uint64_t hash);
-    Entry& entry_of(Slot slot);
-    bool is_old(Slot slot) const;
-    Slot append(std::string_view key, std::string_view kept, size_t value_bytes, uint64_t hash);
+    Entry& entry_of(uint64_t slot);
+    bool is_old(uint64_t slot) const;
+    // `kept` may be that of the slot's present entry.
+    void append(Slot& slot, std::string_view key, std::string_view kept, size_t value_bytes,
+                uint64_t hash);
 
     size_t buckets_ = 0;
     size_t words_ = 0;  // of the log
@@ -111,6 +117,9 @@ class ValueCache {
   };
 
   Shard& shard_of(uint64_t hash) { return shards_[hash >> 60]; }
+  // Calls work(shard, index, hash) for each key, under the lock of its shard.
+  template <typename Keys, typename Work>
+  void for_each_locked(const Keys& keys, Work work);
 
   std::vector<Shard> shards_;
 };
