@@ -304,8 +304,8 @@ void Node::Impl::count(Request& request) {
   }
 }
 
-// It is handed on only until shortly after it has passed, or a client that never stops sending would
-// be refused for ever.
+// It is handed on only until shortly after it has passed, or a client that never stops sending
+// would be refused for ever.
 Instant Node::Impl::deadline_of(const Request& request) const {
   const Chain* const chain = chain_of(request);
   const bool holds = chain != nullptr && chain->deadline != Instant() &&
@@ -337,9 +337,11 @@ bool Node::Impl::refuses(RequestId id, const Request& request) {
   // One that began now could end with an unknown outcome.
   if (const Instant deadline = deadline_of(request);
       deadline != Instant() && runtime_.now.at >= deadline - request_timeout(*cluster_.view) / 5) {
-    runtime_.answer(id, ErrorReply{ErrorReply::kUnavailable,
-                                   "nothing has happened: earlier commands of its pipeline have "
-                                   "used up its time"}, deadline, true);
+    runtime_.answer(id,
+                    ErrorReply{ErrorReply::kUnavailable,
+                               "nothing has happened: earlier commands of its pipeline have "
+                               "used up its time"},
+                    deadline, true);
     return true;
   }
   if (operations_running() >= config_.operations_max) {
@@ -458,7 +460,8 @@ void Node::Impl::follow_up() {
   do {
     scanner_.follow_up();
     repairer_.follow_up();
-  } while (take_own_messages() || runtime_.permits.grant() || coordinator_.follow_up() || waiters_.follow_up() || run_inner_requests());
+  } while (take_own_messages() || runtime_.permits.grant() || coordinator_.follow_up() ||
+           waiters_.follow_up() || run_inner_requests());
   broker_.follow_up();
   sentinel_.follow_up(fitness());
   time_desk_.follow_up();

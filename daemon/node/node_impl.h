@@ -13,8 +13,6 @@
 #include "daemon/node/base/topology_hooks.h"
 #include "daemon/node/blocking/waiters.h"
 #include "daemon/node/coordinator/coordinator.h"
-#include "daemon/node/owners/redialer.h"
-#include "daemon/node/scans/scanner.h"
 #include "daemon/node/epochs/agreement_link.h"
 #include "daemon/node/epochs/autopilot.h"
 #include "daemon/node/epochs/bootstrap.h"
@@ -55,10 +53,12 @@
 #include "daemon/node/operators/ring_json.h"
 #include "daemon/node/operators/status_desk.h"
 #include "daemon/node/operators/tag_desk.h"
+#include "daemon/node/owners/redialer.h"
 #include "daemon/node/pubsub/broker.h"
 #include "daemon/node/repair/repairer.h"
 #include "daemon/node/replica/page_server.h"
 #include "daemon/node/replica/replica.h"
+#include "daemon/node/scans/scanner.h"
 #include "daemon/node/scripts/script_desk.h"
 #include "daemon/node/sentinel/sentinel.h"
 #include "daemon/node/time/clock_alarms.h"
@@ -179,9 +179,8 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   bool is_member() const { return cluster_.view != nullptr; }
   size_t operations_running() const {
     return coordinator_.running() + stand_ins_.running() + scanner_.running() + status_.running() +
-           changes_.running() + backups_.running() + time_desk_.running() +
-           flusher_.running() + broker_.running() + scripts_.running() +
-           tags_.running();
+           changes_.running() + backups_.running() + time_desk_.running() + flusher_.running() +
+           broker_.running() + scripts_.running() + tags_.running();
   }
 
   void on_heard(const pb::Envelope& message, bool tells_health);
@@ -226,7 +225,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   struct OpenPipeline {
     uint32_t connection = 0;
     std::vector<Command> commands{};
-    bool is_cut = false;                                    // the rest is returned
+    bool is_cut = false;  // the rest is returned
   };
   std::vector<OpenPipeline> pipelines_;
   bool clock_ready_ = false;

@@ -75,6 +75,15 @@ Parser::Outcome Parser::parse_bulks(std::string_view bytes) {
 Parser::Outcome Parser::parse_number(std::string_view bytes, std::string_view noun,
                                      long long& number) {
   const std::string_view window = bytes.substr(position_, kNumberLineBytesMax);
+  // Nearly all have few digits.
+  size_t at = 1;
+  for (number = 0;
+       at < std::min<size_t>(window.size(), 8) && window[at] >= '0' && window[at] <= '9'; ++at)
+    number = 10 * number + (window[at] - '0');
+  if (at > 1 && window[1] != '0' && window.substr(at).starts_with("\r\n")) {
+    position_ += at + 2;
+    return Outcome::kCommand;
+  }
   const size_t end = window.find('\n');
   if (end == std::string_view::npos) {
     if (window.size() < kNumberLineBytesMax) return Outcome::kMore;

@@ -51,8 +51,7 @@ TEST_CASE("large collections: the lists of the simulator have three levels") {
   CHECK(storage::tree::Root::parse(read.value(), is_damaged).node.height >= 2);
 }
 
-TEST_CASE(
-    "large collections: what one batch leaves of a pipeline is returned, not kept waiting") {
+TEST_CASE("large collections: what one batch leaves of a pipeline is returned, not kept waiting") {
   WriteStory story;
   const node::Request push = calls_on({"list"}, {{"RPUSH", "list", "a"}});
   const auto answers = story.begin_all(WriteStory::kX, std::vector(1025, push));

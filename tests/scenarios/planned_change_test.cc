@@ -1,5 +1,5 @@
-// What commands on shared keys notice of flushes and joins, and what a pipeline notices of keys that
-// cannot be reached.
+// What commands on shared keys notice of flushes and joins, and what a pipeline notices of keys
+// that cannot be reached.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -73,7 +73,8 @@ TEST_CASE("unreachable keys: all commands of a pipeline get their errors within 
       story.hold_all(WriteStory::kX, {WriteStory::kA, WriteStory::kB});
     }
     // The first is served, so the others cannot be turned away together.
-    SimSession::Client client{.bytes = "TORC.CONSISTENCY\r\n", .on_reply = {}, .on_end = [](bool) {}};
+    SimSession::Client client{
+        .bytes = "TORC.CONSISTENCY\r\n", .on_reply = {}, .on_end = [](bool) {}};
     constexpr int kRounds = 1000;
     for (int i = 0; i < kRounds; ++i) {
       const std::string key = "k" + std::to_string(i);

@@ -51,18 +51,17 @@ Task<> Batch::go() {
 void Batch::set_terms() {
   const Command& first = commands.front();
   const auto* const steps = first.as<AtomicRequest>();
-  rounds_.terms = {
-      .ballot = mode == Mode::kRead   ? Ballot::kNone
-                : mode == Mode::kWeak ? Ballot::kWeak
-                                      : Ballot::kPromised,
-      .level = locks_keys() ? Level() : first.level(),
-      .needs_majority =
-          mode == Mode::kWrite || is_transaction_ || (steps != nullptr && !steps->is_single_read),
-      .heal = heal_.get(),
-      .has_sent = !past.sent.empty(),
-      .is_ordered = past.hold != 0,
-      .tries = past.tries,
-      .connection = connection_of(first.id)};
+  rounds_.terms = {.ballot = mode == Mode::kRead   ? Ballot::kNone
+                             : mode == Mode::kWeak ? Ballot::kWeak
+                                                   : Ballot::kPromised,
+                   .level = locks_keys() ? Level() : first.level(),
+                   .needs_majority = mode == Mode::kWrite || is_transaction_ ||
+                                     (steps != nullptr && !steps->is_single_read),
+                   .heal = heal_.get(),
+                   .has_sent = !past.sent.empty(),
+                   .is_ordered = past.hold != 0,
+                   .tries = past.tries,
+                   .connection = connection_of(first.id)};
   if (is_transaction_) add_keys_of_transactions();
   if (commands.empty()) return;  // they were too many
   if (!is_transaction_) {
@@ -75,7 +74,7 @@ void Batch::set_terms() {
     Row& row = rows_[command.row];
     // A blind write needs no record, and any other SET or DEL only its head.
     const bool is_blind = command.is_blind() && (past.sent.empty() || mode == Mode::kWeak);
-    row.wanted = std::max(row.wanted, is_blind || mode == Mode::kWeak        ? Wanted::kIfTyped
+    row.wanted = std::max(row.wanted, is_blind || mode == Mode::kWeak       ? Wanted::kIfTyped
                                       : command.as<PutRequest>() != nullptr ? Wanted::kHead
                                                                             : Wanted::kWhole);
     row.may_retry |= !command.is_blind();
@@ -146,8 +145,9 @@ void Batch::on_asked(Row& row, News news) {
   assert(news == News::kFailed);
   ErrorReply error = *row.error;
   if (row.stage == Row::Stage::kParked) {
-    error = {ErrorReply::kUnavailable, "a transaction holds the key, and its decision cannot be had: " +
-                                           as_refusal(error).message};
+    error = {ErrorReply::kUnavailable,
+             "a transaction holds the key, and its decision cannot be had: " +
+                 as_refusal(error).message};
   }
   are_alike() ? fail(error) : split();
 }
@@ -189,8 +189,8 @@ Task<bool> Batch::run() {
     co_return false;
   }
   if (mode == Mode::kWrite && !rounds_.terms.holds) rounds_.keep_locks();
-  execution_ = std::make_unique<Execution>(context_, due, rounds_.terms.connection, run_,
-                                           std::move(pages));
+  execution_ =
+      std::make_unique<Execution>(context_, due, rounds_.terms.connection, run_, std::move(pages));
   const Execution::End how = co_await execution_->go();
   extended_until_ = std::max(extended_until_, std::exchange(execution_, {})->extended_until());
   if (how == Execution::End::kDone || how == Execution::End::kFailed) co_return judge_run();
@@ -396,9 +396,11 @@ Task<> Batch::commit() {
       check(row);
   };
   const auto judge = [this](Row& row, News news) {
-    const bool may_fail = row.store.verb == Verb::kIntend && !runtime_.keeps(Rule::kValidateWritten);
+    const bool may_fail =
+        row.store.verb == Verb::kIntend && !runtime_.keeps(Rule::kValidateWritten);
     if (news == News::kEnough || (news == News::kRefused && may_fail)) return rounds_.close(row);
-    if (news == News::kRefused) return try_again(std::chrono::microseconds(1 + runtime_.env.random() % 2000));
+    if (news == News::kRefused)
+      return try_again(std::chrono::microseconds(1 + runtime_.env.random() % 2000));
     fail_alone(as_refusal(*row.error));
   };
   co_await rounds_.each(intend, judge);

@@ -20,8 +20,8 @@ class Coordinator;
 class Batch {
  public:
   enum class Mode : uint8_t {
-    kRead,   // it asks without a ballot, and stores nothing
-    kWeak,   // it does not ask
+    kRead,  // it asks without a ballot, and stores nothing
+    kWeak,  // it does not ask
     kWrite,
   };
   // A store with an effect. It may count, whatever the owners have answered.
@@ -174,12 +174,12 @@ class Batch {
   Stage stage_ = Stage::kWaiting;
   Rounds rounds_;
   std::vector<Row>& rows_ = rounds_.rows;
-  Run run_;                         // its keys are those of the rows
+  Run run_;  // its keys are those of the rows
   std::optional<uint64_t> now_ms_;
-  Instant timed_at_{};  // for that
+  Instant timed_at_{};                        // for that
   std::vector<Outcome>* happened_ = nullptr;  // in `past`: the outcomes of a store that counts
   std::vector<uint32_t> next_on_key_;         // by command; then by row, the first
-  Instant granted_at_ = kNever;  // its first key
+  Instant granted_at_ = kNever;               // its first key
   bool has_gathered_ = false;
   Instant extended_until_{};  // the deadline, by executions
 

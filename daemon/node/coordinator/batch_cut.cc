@@ -31,8 +31,7 @@ void Batch::answer(Command& command, Outcome&& outcome) {
   if (command.is_answered) return;
   coordinator_.on_answered(command);
   if (outcome.needs_keys) return coordinator_.run(as_transaction(command));
-  if (!outcome.reply)
-    return runtime_.reply(command.id, returned(command));
+  if (!outcome.reply) return runtime_.reply(command.id, returned(command));
   if (is_heal()) return runtime_.reply(command.id, *std::move(outcome.reply));
   const bool is_strict = std::holds_alternative<ErrorReply>(*outcome.reply) &&
                          exceeds_majority(command.level(), *context_.cluster.view);
@@ -121,7 +120,8 @@ void Batch::cut(size_t size) {
   commands.erase(commands.begin() + static_cast<std::ptrdiff_t>(size), commands.end());
   if (is_transaction_ || !has_begun()) return;
   // Rows stand in the order of their first commands.
-  const size_t keys = size == 0 ? 0 : std::ranges::max_element(commands, {}, &Command::row)->row + 1;
+  const size_t keys =
+      size == 0 ? 0 : std::ranges::max_element(commands, {}, &Command::row)->row + 1;
   rounds_.truncate(keys);
   run_.keys.resize(keys);
   coordinator_.leave_lines(*this, keys);
@@ -130,7 +130,9 @@ void Batch::cut(size_t size) {
 bool Batch::isolate(const Row& row) {
   if (is_transaction_) return true;
   const size_t index = rounds_.index_of(row);
-  const auto is_kept = [index](const Command& command) { return command.row < std::max<size_t>(index, 1); };
+  const auto is_kept = [index](const Command& command) {
+    return command.row < std::max<size_t>(index, 1);
+  };
   cut(static_cast<size_t>(std::ranges::find_if_not(commands, is_kept) - commands.begin()));
   return index == 0;
 }
@@ -217,7 +219,8 @@ void Batch::on_wake() {
   }
   if (stage == Stage::kResolving) {
     const Instant until = std::max(resolving_until_, extended_until());
-    if (!commands.empty() || now() < until) return rounds_.wake_at(std::max(until, now() + kRetrySoon));
+    if (!commands.empty() || now() < until)
+      return rounds_.wake_at(std::max(until, now() + kRetrySoon));
   } else if (!commands.empty() || !had_commands) {
     return;
   }
@@ -307,7 +310,8 @@ Instant Batch::extended_until() const {
 }
 
 Instant Batch::deadline_of(const Command& command) const {
-  const Instant deadline = std::max({command.deadline + more_time_, extended_until(), resolving_until_});
+  const Instant deadline =
+      std::max({command.deadline + more_time_, extended_until(), resolving_until_});
   return locks_keys() && stage_ < Stage::kDeciding ? deadline - kCommitTimeMin : deadline;
 }
 

@@ -97,8 +97,8 @@ void Batch::judge_read(Row& row) {
                                     {.time = row.heard.closed_lowest, .verb = Verb::kRepair},
                                     row.key, held->record);
               });
-  row.is_steady =
-      majority.is_met_by(held->holders & ~row.heard.unsteady) || !runtime_.keeps(Rule::kSteadyReads);
+  row.is_steady = majority.is_met_by(held->holders & ~row.heard.unsteady) ||
+                  !runtime_.keeps(Rule::kSteadyReads);
   if (is_transaction_) {
     // A key that is absent twice may have been written and flushed in between.
     const storage::Version version = std::max(held->view().version, {key.flush, {}});
@@ -132,7 +132,8 @@ Task<> Batch::heal() {
       return go_on_with_ballot();
     }
     if (!newest.is_whole()) return rounds_.fetch(row, newest);
-    // A page cannot go on with a ballot if one owner's fence lags. At worst it comes back as garbage.
+    // A page cannot go on with a ballot if one owner's fence lags. At worst it comes back as
+    // garbage.
     const uint64_t closed = is_page ? row.heard.closed_highest : row.heard.closed_lowest;
     rounds_.store(row, {.time = closed, .verb = Verb::kRepair}, std::move(newest.record),
                   newest.holders | failed);
@@ -212,7 +213,8 @@ void Batch::pass_intent(Row& row, const Copy& intent) {
   if (storage::is_decision_key(name)) runtime_.observe(storage::ballot_of_decision(name).hlc);
   rounds_.keep_locks();
   // A decision that was deleted looks like an abort. But then its intents are resolved under a
-  // ballot above that of any batch that still sees one, and such a batch answers only after a store.
+  // ballot above that of any batch that still sees one, and such a batch answers only after a
+  // store.
   using enum Command::Rewrite;
   rounds_.park(row, rewrite(name, runtime_.keeps(Rule::kAbortIsWritten) ? kFence : kUnlessAgreed),
                [this, name](Reply& reply) {
@@ -275,7 +277,8 @@ void Batch::take_time(const Row& row) {
   // Reads that are to be of one moment go by the time at which they began.
   if ((!now_ms_ || rounds_.terms.writes.empty()) && std::exchange(timed_at_, now()) != now())
     now_ms_ = context_.expiry.now_ms();
-  const uint64_t told_ms = has_read && row.heard.time_lowest != UINT64_MAX ? row.heard.time_lowest : 0;
+  const uint64_t told_ms =
+      has_read && row.heard.time_lowest != UINT64_MAX ? row.heard.time_lowest : 0;
   key.knows_time = now_ms_ || told_ms != 0;
   key.past_ms = std::max(now_ms_.value_or(told_ms), has_read ? row.heard.floor_lowest : 0);
   key.purged = has_read ? row.heard.closed_highest : 0;
@@ -324,7 +327,8 @@ void Batch::forget(Row& row) {
 bool Batch::add_keys_of_transactions() {
   std::vector<std::pair<std::string_view, bool>> names;  // and whether the value is of no use
   const auto add = [&](std::string_view name, bool needs_value) {
-    if (!std::ranges::binary_search(rows_, name, {}, &Row::key)) names.emplace_back(name, !needs_value);
+    if (!std::ranges::binary_search(rows_, name, {}, &Row::key))
+      names.emplace_back(name, !needs_value);
   };
   for (const Command& command : commands) {
     for (const auto& key : command.transaction()->keys) add(key.name, key.needs_value);
@@ -334,8 +338,10 @@ bool Batch::add_keys_of_transactions() {
   }
   if (names.empty()) return false;
   if (commands.size() > 1 || !run_.unnamed.empty()) std::ranges::sort(names);
-  names.erase(std::ranges::unique(names, {}, &decltype(names)::value_type::first).begin(), names.end());
-  if (names.size() >= Rounds::kOpenMax && !run_.unnamed.empty()) more_time_ += names.size() * kTimePerKey;
+  names.erase(std::ranges::unique(names, {}, &decltype(names)::value_type::first).begin(),
+              names.end());
+  if (names.size() >= Rounds::kOpenMax && !run_.unnamed.empty())
+    more_time_ += names.size() * kTimePerKey;
 
   std::vector<Row> rows = std::exchange(rows_, {});
   std::vector<KeyRun> keys = std::exchange(run_.keys, {});
@@ -356,8 +362,8 @@ bool Batch::add_keys_of_transactions() {
   }
   if (locks_keys()) {
     // The more keys, the dearer their renewal. Those that wait for a dead one must still have time.
-    rounds_.terms.lease = std::min<Duration>(kLeaseMax + rows_.size() * std::chrono::microseconds(25),
-                                             7 * kLeaseMax / 2);
+    rounds_.terms.lease = std::min<Duration>(
+        kLeaseMax + rows_.size() * std::chrono::microseconds(25), 7 * kLeaseMax / 2);
     rounds_.keep_locks();
   }
   if (rows_.size() > TransactionRequest::kKeysMax || key_bytes > TransactionRequest::kKeyBytesMax) {

@@ -30,8 +30,8 @@ bool runs_script(const Batch& batch) {
                              [](const Command& command) { return has_script(*command.steps()); });
 }
 
-// Transactions have lines of their own, and so do writes that wait for more than a majority: neither
-// is to hold up the others. Never 0.
+// Transactions have lines of their own, and so do writes that wait for more than a majority:
+// neither is to hold up the others. Never 0.
 uint64_t line_of(std::string_view key, bool is_transaction, bool is_strict) {
   return KeyHash()(key) >> 2 | uint64_t{is_transaction ? 1u : is_strict ? 2u : 3u} << 62;
 }
@@ -46,7 +46,16 @@ Coordinator::Coordinator(Runtime& runtime, const ClusterState& cluster, const Ti
       cluster_(cluster),
       health_(health),
       hooks_(hooks),
-      context_{runtime, cluster, time, disk, clock, expiry, links, redialer, stand_ins, missed,
+      context_{runtime,
+               cluster,
+               time,
+               disk,
+               clock,
+               expiry,
+               links,
+               redialer,
+               stand_ins,
+               missed,
                [this](Command&& command, InnerRequests::Then then) {
                  command.id = runtime_.inner.expect(std::move(then));
                  run(std::move(command));
@@ -136,7 +145,8 @@ Mode Coordinator::mode_of(const Command& command) const {
     return command.rewrite == Command::Rewrite::kNone ? Mode::kRead : Mode::kWrite;
   if (const TransactionRequest* const request = command.transaction()) {
     const auto is_watched = [](const auto& key) { return key.watch.is_watched(); };
-    const bool writes = !only_reads(request->command) || std::ranges::any_of(request->keys, is_watched);
+    const bool writes =
+        !only_reads(request->command) || std::ranges::any_of(request->keys, is_watched);
     return writes && !request->keys.empty() ? Mode::kWrite : Mode::kRead;
   }
   if (command.steps() != nullptr) return only_reads(*command.steps()) ? Mode::kRead : Mode::kWrite;
@@ -153,7 +163,8 @@ std::optional<ErrorReply> Coordinator::refusal_of(const Command& command) const 
     }
   }
   if (const std::string& key = command.key(); key.size() > kKeyBytesMax &&
-      storage::plain_name(key).size() > kKeyBytesMax && !storage::is_page_key(key)) {
+                                              storage::plain_name(key).size() > kKeyBytesMax &&
+                                              !storage::is_page_key(key)) {
     return long_key_error();
   }
   if (const auto* const put = command.as<PutRequest>(); put && put->value.size() > kValueBytesMax) {
@@ -330,7 +341,8 @@ void Coordinator::on_deadline(uint64_t /*cookie*/) {
     gather(batch);
     if (batch.is_transaction()) {
       // Small ones share a decision.
-      for (Batch* const other : std::span(ready).subspan(i + 1) | std::views::take(kSharedKeysMax)) {
+      for (Batch* const other :
+           std::span(ready).subspan(i + 1) | std::views::take(kSharedKeysMax)) {
         if (!batch.lines.empty() && other->is_transaction() && !other->lines.empty() &&
             !other->has_begun()) {
           take_over(batch, *other);
@@ -358,7 +370,8 @@ bool Coordinator::follow_up() {
   const bool has_run = context_.scheduler.run();
   if (ended_.empty()) return has_run;
   // One may have given up before its turn.
-  for (auto* const list : {&ready_, &held_back_}) std::erase_if(*list, std::mem_fn(&Batch::has_begun));
+  for (auto* const list : {&ready_, &held_back_})
+    std::erase_if(*list, std::mem_fn(&Batch::has_begun));
   for (Batch* const batch : ended_) {
     heals_ -= batch->is_heal() ? 1 : 0;
     batches_.erase(batch->self);

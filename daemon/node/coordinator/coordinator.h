@@ -1,6 +1,7 @@
-// Coordinator: forms the commands of this daemon's clients into batches, and gives these their turn.
-// The writes of a key wait in one line, and so do its transactions; those that wait together run
-// together. Driven by its Node, which sets the view before the first command and limits their number.
+// Coordinator: forms the commands of this daemon's clients into batches, and gives these their
+// turn. The writes of a key wait in one line, and so do its transactions; those that wait together
+// run together. Driven by its Node, which sets the view before the first command and limits their
+// number.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
@@ -92,8 +93,8 @@ class Coordinator final : public Part {
   CoordinatorContext context_;
   std::list<Batch> batches_;
   absl::flat_hash_map<uint64_t, Line, std::identity> lines_;  // by a hash of the key
-  std::vector<Batch*> ready_;                 // first in all their lines, and not begun
-  std::vector<Batch*> held_back_;             // of these: too many keys are being read
+  std::vector<Batch*> ready_;      // first in all their lines, and not begun
+  std::vector<Batch*> held_back_;  // of these: too many keys are being read
   std::vector<Batch*> ended_;
   size_t commands_ = 0;
   size_t heals_ = 0;

@@ -45,7 +45,8 @@ class Copies {
 
  private:
   absl::InlinedVector<Copy, 1> copies_;
-  std::unique_ptr<Copy> joined_;  // of logs of updates or of an older format, which no owner may hold
+  std::unique_ptr<Copy>
+      joined_;  // of logs of updates or of an older format, which no owner may hold
 };
 
 }  // namespace torc::node

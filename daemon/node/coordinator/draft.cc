@@ -4,9 +4,9 @@
 #include <cassert>
 #include <utility>
 
+#include "daemon/node/time/expiry_clock.h"
 #include "daemon/node/values/causal_context.h"
 #include "daemon/node/values/causal_write.h"
-#include "daemon/node/time/expiry_clock.h"
 #include "daemon/node/values/steps.h"
 #include "storage/garbage.h"
 #include "storage/hlc.h"
@@ -170,7 +170,8 @@ bool Draft::needs_checkpoint() const {
 
 void Draft::checkpoint() {
   if (!std::exchange(may_checkpoint_, false) || !needs_checkpoint() ||
-      record_.value.data() + record_.value.size() != key_.base.record.data() + key_.base.record.size()) {
+      record_.value.data() + record_.value.size() !=
+          key_.base.record.data() + key_.base.record.size()) {
     return;
   }
   if (storage::generation_of(record_.value) != 0) must_store_ |= write_pages();
@@ -198,9 +199,11 @@ bool Draft::write_pages() {
 Key Draft::key() {
   need_time_for(record_.expiry_ms);
   if (!record_.tombstone)
-    return {.name = key_.name, .state = {std::string(record_.value), record_.expiry_ms, record_.type}};
+    return {.name = key_.name,
+            .state = {std::string(record_.value), record_.expiry_ms, record_.type}};
   if (!is_causal_) return {.name = key_.name};
-  return {.name = key_.name, .state = {siblings_of(record_), record_.expires_at(), ValueType::kCausal}};
+  return {.name = key_.name,
+          .state = {siblings_of(record_), record_.expires_at(), ValueType::kCausal}};
 }
 
 void Draft::intend(Key changed) {
@@ -315,8 +318,7 @@ Outcome Draft::get(const Command& command, const Copy& copy) {
   const RecordView stored = copy.view();
   need_time_for(stored.expires_at());
   const size_t bytes_max = command.as<GetRequest>()->bytes_max;
-  const bool is_shown =
-      stored.is_live(key_.past_ms) && (bytes_max == 0 || copy.bytes <= bytes_max);
+  const bool is_shown = stored.is_live(key_.past_ms) && (bytes_max == 0 || copy.bytes <= bytes_max);
   if (is_shown && !copy.is_whole()) {
     key_.lacks_value = true;
     run_.need = Run::Need::kValue;
@@ -324,7 +326,8 @@ Outcome Draft::get(const Command& command, const Copy& copy) {
   if (run_.need != Run::Need::kNothing) return {};
   const size_t kept = copy.record.size() - (is_shown ? 0 : stored.value.size());
   effort_.answer_bytes += kept;
-  return read_outcome(*command.as<GetRequest>(), {copy.record.substr(0, kept), copy.bytes}, key_, run_);
+  return read_outcome(*command.as<GetRequest>(), {copy.record.substr(0, kept), copy.bytes}, key_,
+                      run_);
 }
 
 Outcome Draft::put(const PutRequest& request) {
@@ -335,8 +338,7 @@ Outcome Draft::put(const PutRequest& request) {
     // Nobody knows any more whether the key was deleted since (repair/handoff.h).
     if (log_.made == 0 && made <= log_.forgotten) {
       if (!request.written_at_ms) return {reply};
-      if (run_.may_be_out)
-        return {ErrorReply{ErrorReply::kUnavailable, "this daemon may be out"}};
+      if (run_.may_be_out) return {ErrorReply{ErrorReply::kUnavailable, "this daemon may be out"}};
     }
   } else if (request.written_at_ms) {
     made = std::min(made, storage::Hlc::from_ms(*request.written_at_ms + 1) - 1);
@@ -422,8 +424,7 @@ void Draft::raise_horizon() {
 bool Draft::is_as_watched(const pb::AtomicCommand& command) const {
   if (command.had_value() != (is_causal_ || !record_.tombstone)) return false;
   if (log_.changed != 0) return log_.changed == command.watched_hlc();
-  return command.watched_at() > log_.forgotten + kClockLag &&
-         command.watched_flush() == key_.flush;
+  return command.watched_at() > log_.forgotten + kClockLag && command.watched_flush() == key_.flush;
 }
 
 Outcome Draft::apply_steps(const pb::AtomicCommand& command) {

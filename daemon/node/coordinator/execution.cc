@@ -24,7 +24,8 @@ constexpr size_t kFetchedBytesMax = kRangeBytesMax + (64 << 20);
 
 Task<Execution::End> Execution::go() {
   bool takes_long = false;
-  while (end_ == End::kDone && (run_.need == Run::Need::kThread || run_.need == Run::Need::kPages)) {
+  while (end_ == End::kDone &&
+         (run_.need == Run::Need::kThread || run_.need == Run::Need::kPages)) {
     takes_long |= run_.need == Run::Need::kThread;
     Pages wanted = pages_.take_wanted();
     co_await fetch(wanted, pages_.bytes() + wanted.size() * run_.limits.page_bytes,
@@ -103,7 +104,8 @@ Task<> Execution::copy(PageSet::TreeCopy tree) {
 
 Task<> Execution::fetch(Pages& pages, size_t bytes, bool caches) {
   if (bytes > std::max(kFreePageBytes, permit_.bytes())) {
-    context_.runtime.permits.pages.acquire(permit_, bytes, connection_, [this] { signal_.raise(); });
+    context_.runtime.permits.pages.acquire(permit_, bytes, connection_,
+                                           [this] { signal_.raise(); });
     while (permit_.is_waiting()) co_await signal_;
   }
   fetched_bytes_ = 0;
@@ -142,9 +144,9 @@ Task<> Execution::read(Pages& pages, Level level, bool caches) {
     row.copies.clear();
     rounds.close(row);
     if (pages_.bytes() + fetched_bytes_ <= kFetchedBytesMax) return;
-    fail(rounds, {ErrorReply::kTooBig, "it would read more than " +
-                                           std::to_string(kFetchedBytesMax >> 20) +
-                                           " MiB of elements: name fewer at once"});
+    fail(rounds,
+         {ErrorReply::kTooBig, "it would read more than " + std::to_string(kFetchedBytesMax >> 20) +
+                                   " MiB of elements: name fewer at once"});
   });
 }
 
@@ -178,7 +180,8 @@ void Execution::add_rows(Rounds& rounds, const Pages& pages) const {
   for (const PageSet::Page& page : pages) {
     const uint32_t partition = context_.cluster.view->partition_of(page.key);
     rounds.rows.emplace_back(
-        context_.links, storage::page_key({partition, page.id.generation, page.key}, page.id.number));
+        context_.links,
+        storage::page_key({partition, page.id.generation, page.key}, page.id.number));
   }
 }
 

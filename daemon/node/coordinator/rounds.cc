@@ -126,9 +126,9 @@ void Rounds::truncate(size_t size) {
 
 void Rounds::send_lease(const Row& row, Verb verb) {
   for_each_of(row.locked & ~row.round.refused, [&](uint32_t owner) {
-    context_.links.send(row.round.link(owner), row.round.epoch(),
-                        {.time = row.ballot.hlc, .lease_ms = lease_ms_of(terms.lease), .verb = verb},
-                        row.key);
+    context_.links.send(
+        row.round.link(owner), row.round.epoch(),
+        {.time = row.ballot.hlc, .lease_ms = lease_ms_of(terms.lease), .verb = verb}, row.key);
   });
 }
 

@@ -1,6 +1,6 @@
-// Rounds: the two rounds of the protocol, ask and store, for many keys at once: with one ballot, one
-// timer, and a row for each key. It repeats what is lost, turns to other owners, and follows the
-// epochs. Its caller is a Task, which hears what has come of each row, and decides.
+// Rounds: the two rounds of the protocol, ask and store, for many keys at once: with one ballot,
+// one timer, and a row for each key. It repeats what is lost, turns to other owners, and follows
+// the epochs. Its caller is a Task, which hears what has come of each row, and decides.
 #pragma once
 
 #include <cstdint>
@@ -72,9 +72,9 @@ struct Row {
     ReplicaSet restarted = 0;           // as their BatchReply says
   } heard{};
   struct Fetch {
-    ReplicaSet whole = 0;     // are asked for the value, and the others for the head
-    ReplicaSet awaited = 0;   // of those
-    ReplicaSet asked = 0;     // ever, with enough room
+    ReplicaSet whole = 0;    // are asked for the value, and the others for the head
+    ReplicaSet awaited = 0;  // of those
+    ReplicaSet asked = 0;    // ever, with enough room
     Instant since{};
   } fetch{};
   Permit permit{};

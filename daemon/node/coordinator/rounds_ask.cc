@@ -69,8 +69,8 @@ void Rounds::begin_asking(Row& row) {
   row.copies.clear();
   row.heard = {};
   row.fetch = {.since = now()};
-  row.room = std::max(row.payer == Row::Payer::kClient ? row.room : 0,
-                      runtime_.config.summary_bytes_min);
+  row.room =
+      std::max(row.payer == Row::Payer::kClient ? row.room : 0, runtime_.config.summary_bytes_min);
   if (row.wanted == Wanted::kWhole && terms.ballot == Terms::Ballot::kNone) {
     const ReplicaSet sender = 1u << row.round.best_of(first & row.round.compared());
     row.fetch.whole = row.fetch.asked = row.fetch.awaited = sender;
@@ -109,7 +109,8 @@ void Rounds::send_ask(Row& row, ReplicaSet owners) {
     Link& link = round.link(owner);
     // Never 0, which would ask for no check.
     if (!terms.writes.empty())
-      head.time = std::max<uint64_t>(link.number < terms.writes.size() ? terms.writes[link.number] : 0, 1);
+      head.time =
+          std::max<uint64_t>(link.number < terms.writes.size() ? terms.writes[link.number] : 0, 1);
     const bool is_whole = (row.fetch.whole >> owner & 1) != 0;
     head.wanted = is_whole ? Wanted::kWhole : std::min(row.wanted, Wanted::kHead);
     head.record_bytes =
@@ -140,7 +141,8 @@ void Rounds::take_record(Row& row, uint32_t owner, const ReplyHead& head, std::s
   heard.closed_lowest = std::min(heard.closed_lowest, reply.closed());
   heard.closed_highest = std::max(heard.closed_highest, reply.closed());
   heard.floor_lowest = std::min(heard.floor_lowest, reply.expiry_floor());
-  if (reply.expiry_time() != 0) heard.time_lowest = std::min(heard.time_lowest, reply.expiry_time());
+  if (reply.expiry_time() != 0)
+    heard.time_lowest = std::min(heard.time_lowest, reply.expiry_time());
 }
 
 void Rounds::advance_asking(Row& row) {

@@ -28,9 +28,9 @@ void Rounds::begin_storing(Row& row) {
     // The others get the resolved record, and the intent only if one of these is late.
     const ReplicaSet first = round.fastest(row.quorum);
     send_store(row, first);
-    return wake_after(row, std::clamp(2 * round.usual(&Link::store_limit, first), kRetrySoon / 4,
-                                      kResendAfter) +
-                               carrying_time(row.record.size()));
+    return wake_after(
+        row, std::clamp(2 * round.usual(&Link::store_limit, first), kRetrySoon / 4, kResendAfter) +
+                 carrying_time(row.record.size()));
   }
   round.asked = round.answered = row.holders;
   send_store(row, round.unasked());
@@ -78,7 +78,8 @@ void Rounds::advance_storing(Row& row) {
 bool Rounds::is_store_hopeful(const Row& row) const {
   const Round& round = row.round;
   if (row.stage != Stage::kStoring) return false;
-  if (terms.is_ordered) return now() - began < 3 * kLeaseMax && row.quorum.is_met_by(round.possible());
+  if (terms.is_ordered)
+    return now() - began < 3 * kLeaseMax && row.quorum.is_met_by(round.possible());
   // Else two rivals on slow disks would refuse each other's retries in turn.
   if (terms.tries > 0 && now() - began < 3 * kLeaseMax &&
       row.quorum.is_met_by(round.answered | (round.awaited() & row.promised))) {

@@ -149,7 +149,8 @@ bool are_quick(std::span<const Command> transactions, size_t keys) {
   constexpr size_t kQuickKeysMax = 2048;
   size_t script_bytes = 0;
   for (const Command& command : transactions) {
-    for (const pb::AtomicStep& step : command.steps()->steps()) script_bytes += step.script().size();
+    for (const pb::AtomicStep& step : command.steps()->steps())
+      script_bytes += step.script().size();
   }
   return keys <= kQuickKeysMax && kWorkPerScriptByte * script_bytes <= kQuickWorkMax;
 }

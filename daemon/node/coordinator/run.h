@@ -21,14 +21,14 @@ struct KeyRun {
   std::string name{};
 
   // ---- What its owners have told
-  Copy base{};                // no intent
-  storage::Version ballot{};  // zero: the commands only read
-  bool is_blind = false;      // nothing was read
-  bool must_store = false;    // also if nothing changes
-  bool is_agreed = false;     // a majority holds the record
-  bool knows_time = false;    // nothing is over but this:
-  uint64_t past_ms = 0;       // what expires at or before it
-  uint64_t purged = 0;        // the highest fence of the owners
+  Copy base{};                 // no intent
+  storage::Version ballot{};   // zero: the commands only read
+  bool is_blind = false;       // nothing was read
+  bool must_store = false;     // also if nothing changes
+  bool is_agreed = false;      // a majority holds the record
+  bool knows_time = false;     // nothing is over but this:
+  uint64_t past_ms = 0;        // what expires at or before it
+  uint64_t purged = 0;         // the highest fence of the owners
   uint64_t closed_by_all = 0;  // their lowest, if all were read: no older update is missing
   uint64_t flush = 0;          // the last one of its database
 

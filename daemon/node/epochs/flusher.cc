@@ -108,7 +108,8 @@ bool Flusher::is_held_enough() const {
 
 void Flusher::end(const Reply& reply) {
   runtime_.deadlines.cancel(std::exchange(timer_, 0));
-  for (const RequestId client : std::exchange(flush_, {}).clients) runtime_.answer(client, Reply(reply));
+  for (const RequestId client : std::exchange(flush_, {}).clients)
+    runtime_.answer(client, Reply(reply));
   if (!next_.clients.empty()) begin();
 }
 

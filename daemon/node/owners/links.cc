@@ -133,7 +133,8 @@ void Links::flush(Link& link, Channel stream, RoundId large_round) {
   pb::Envelope message;
   pb::Batch& batch = *message.mutable_batch();
   batch.set_epoch(open.epoch);
-  open.last_bytes = std::clamp(std::max(open.entries.size(), open.last_bytes / 2), size_t{1000}, kBatchBytesMax);
+  open.last_bytes =
+      std::clamp(std::max(open.entries.size(), open.last_bytes / 2), size_t{1000}, kBatchBytesMax);
   batch.set_entries(std::exchange(open.entries, {}));
   batch.set_large_round(large_round);
   if (large_round == 0) batch.set_sent_us(runtime_.now.at.time_since_epoch() / microseconds(1));

@@ -29,13 +29,13 @@ std::expected<Quorum, std::string> Round::quorum_of(Level level, bool at_least_m
   return Quorum(groups[0], groups[1]);
 }
 
-std::optional<ErrorReply> Round::redial(Redialer& redialer, const Quorum& quorum, Instant since) const {
+std::optional<ErrorReply> Round::redial(Redialer& redialer, const Quorum& quorum,
+                                        Instant since) const {
   const Runtime& runtime = links_->runtime();
   ReplicaSet hopeful = reachable_;
   for_each_of(all() & ~reachable_ & ~left_out_, [&](uint32_t owner) {
     const NodeId member = link(owner).member;
-    const bool may_answer =
-        runtime.now.at < since + Redialer::kInterval && redialer.redial(member);
+    const bool may_answer = runtime.now.at < since + Redialer::kInterval && redialer.redial(member);
     if (may_answer || may_yet_be_heard(runtime, links_->cluster(), member)) hopeful |= 1u << owner;
   });
   if (quorum.is_met_by(hopeful)) return std::nullopt;

@@ -52,7 +52,9 @@ class Round {
   ReplicaSet all() const { return owners_->from | owners_->to; }
   // Whose records count. What was acknowledged is with the old owners; a new one may have only a
   // write that failed.
-  ReplicaSet compared() const { return links_->runtime().keeps(Rule::kReadOldOwners) ? owners_->from : all(); }
+  ReplicaSet compared() const {
+    return links_->runtime().keeps(Rule::kReadOldOwners) ? owners_->from : all();
+  }
   ReplicaSet reachable() const { return reachable_; }
   ReplicaSet unasked() const { return reachable_ & ~asked; }
   ReplicaSet awaited() const { return reachable_ & asked & ~(answered | refused | later | failed); }

@@ -68,8 +68,7 @@ void Promises::drop_hold(Busy& busy) {
 
 bool Promises::is_steady(KeyId key, uint64_t count) const {
   if (count < steady_from_) return false;
-  if (auto* const busy = find(key);
-      busy != nullptr && (busy->stores > 0 || busy->hold)) {
+  if (auto* const busy = find(key); busy != nullptr && (busy->stores > 0 || busy->hold)) {
     return false;
   }
   return count >= writes_ || slots_[key % slot_count_].written <= count;
@@ -77,8 +76,7 @@ bool Promises::is_steady(KeyId key, uint64_t count) const {
 
 void Promises::lock_until(KeyId key, const storage::Version& ballot, Instant until) {
   auto* const busy = find(key);
-  if (busy == nullptr || busy->promise != ballot || busy->locked_until == Instant())
-    return;
+  if (busy == nullptr || busy->promise != ballot || busy->locked_until == Instant()) return;
   busy->locked_until = until;
   forget_if_idle(*busy);
 }
@@ -170,7 +168,8 @@ void Promises::forget_if_idle(Busy& busy) {
   if (busy.stores > 0 || busy.locked_until != Instant() || busy.hold) return;
   Slot& slot = slots_[busy.key % slot_count_];
   const uint64_t floor = slot.key != busy.key && keeps_floor_ ? slot.promise : 0;
-  slot = {busy.key, busy.promise.hlc, busy.read_at, std::max(slot.floor, floor), slot.written, slot.busy};
+  slot = {busy.key,     busy.promise.hlc, busy.read_at, std::max(slot.floor, floor),
+          slot.written, slot.busy};
   uint32_t* link = &slot.busy;
   while (&busy_[*link] != &busy) link = &busy_[*link].next;
   free_.push_back(std::exchange(*link, busy.next));

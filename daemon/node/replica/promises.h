@@ -97,7 +97,7 @@ class Promises {
     uint64_t promise = 0;
     uint64_t read_at = 0;
     uint64_t floor = 0;
-    uint64_t written = 0;  // writes_ at the last store of any of them
+    uint64_t written = 0;   // writes_ at the last store of any of them
     uint32_t busy = kNone;  // the first; so a key costs one miss of the processor's cache
   };
 
@@ -111,7 +111,7 @@ class Promises {
   const bool keeps_floor_;
   std::vector<Busy> busy_;
   std::vector<uint32_t> free_;  // of these
-  std::vector<Slot> slots_;  // none until the first key
+  std::vector<Slot> slots_;     // none until the first key
   uint64_t floor_ = 0;
   size_t holds_ = 0;
   uint64_t writes_ = 0;

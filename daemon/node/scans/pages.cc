@@ -11,8 +11,7 @@ constexpr Duration kOthersAfterMin = std::chrono::milliseconds(5);
 }  // namespace
 
 void Pages::read(uint32_t partition, PageQuery query, InnerRequests::Then then) {
-  start({runtime_.inner.expect(std::move(then)), std::move(query), runtime_.now.at,
-         Round(links_)},
+  start({runtime_.inner.expect(std::move(then)), std::move(query), runtime_.now.at, Round(links_)},
         partition);
 }
 

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "daemon/node/base/topology_hooks.h"
-#include "daemon/node/scans/page_join.h"
 #include "daemon/node/owners/round.h"
+#include "daemon/node/scans/page_join.h"
 #include "daemon/node/time/expiry_clock.h"
 
 namespace torc::node {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "daemon/node/scans/locked_keys.h"
 #include "daemon/node/owners/request_rules.h"
+#include "daemon/node/scans/locked_keys.h"
 #include "storage/key_codec.h"
 
 namespace torc::node {

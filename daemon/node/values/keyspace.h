@@ -29,7 +29,7 @@ constexpr const char* kListsTooMuch =
     "TOOBIG the answers have more than 128 MiB together: read the collection in parts";
 
 // Work is counted in instructions of Lua, and all else by about how long it takes. A script ends
-// at this much, a tenth of a second or so, and an attempt takes no further command.
+// at this much, a tenth of a second or so, and a batch takes no further command.
 constexpr uint64_t kWorkMax = 25'000'000;
 // More does not run on the thread of the Node: a few milliseconds.
 constexpr uint64_t kQuickWorkMax = kWorkMax / 100;
@@ -67,7 +67,7 @@ struct Key {
 };
 
 struct Keyspace {
-  // By name. A single one needs none: the steps of its attempt name no other.
+  // By name. A single one needs none: the steps of its batch name no other.
   std::span<Key> keys{};
   uint64_t now_ms = 0;     // since the Unix epoch; an expiry that is set to it or before deletes
   uint64_t margin_ms = 0;  // positive durations are longer by so much

@@ -25,9 +25,10 @@ const Row* find_by_name(std::span<const Row> rows, std::string_view name) {
     upper[i] = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
   }
   const std::string_view wanted(upper.data(), name.size());
-  // The first letter decides most comparisons, and takes no call.
+  // The first letters decide most comparisons, so a call of memcmp would cost more than they do.
   const auto is_before = [](std::string_view a, std::string_view b) {
-    return b.empty() || a[0] == b[0] ? a < b : a[0] < b[0];
+    const auto [in_a, in_b] = std::ranges::mismatch(a, b);
+    return in_b != b.end() && (in_a == a.end() || *in_a < *in_b);
   };
   const auto found = std::ranges::lower_bound(rows, wanted, is_before, &Row::name);
   return found != rows.end() && found->name == wanted ? &*found : nullptr;
