@@ -14,6 +14,11 @@ inline std::string scripts_key() {
   return std::string(kReservedPrefix) + "scripts";
 }
 
+// Its value is a pb::Libraries: what FUNCTION LOAD has stored.
+inline std::string libraries_key() {
+  return std::string(kReservedPrefix) + "libraries";
+}
+
 // Each with its letter.
 inline Elements script_entries_in(std::string_view value) {
   Elements entries = decode_collection(value).value_or(Elements());

@@ -203,8 +203,24 @@ struct UnblockRequest {
 
 // Answered by a TextReply in RESP.
 struct ScriptRequest {
-  enum class Verb : uint8_t { kLoad, kExists, kList, kFlush } verb;
-  std::vector<std::string> words{};  // the script, or digests
+  enum class Verb : uint8_t {
+    kLoad,
+    kExists,
+    kList,
+    kFlush,
+    // Of FUNCTION.
+    kLoadLibrary,
+    kRestoreLibraries,
+    kRemoveLibraries,
+    kListLibraries,
+    kDumpLibraries,
+    kCountLibraries,
+  } verb;
+  // The script, or digests; the code, payload, name or pattern of libraries.
+  std::vector<std::string> words{};
+  pb::LibraryChange::Kind change = pb::LibraryChange::APPEND;
+  bool with_code = false;  // of kListLibraries
+  Protocol protocol = Protocol::kResp2;
 };
 
 // FLUSHDB and FLUSHALL. It may have to wait for another one first.
