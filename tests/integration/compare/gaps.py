@@ -14,6 +14,7 @@ EXEMPT = {
     "CLUSTER", "READONLY", "READWRITE", "ROLE", "SENTINEL",
     "COMMAND", "CONFIG", "DBSIZE", "FLUSHALL", "FLUSHDB", "INFO", "MEMORY", "MOVE", "SLOWLOG", "TIME",
     "DUMP", "RESTORE", "RESTORE-ASKING",  # each server has payloads of its own; rdb_test exchanges them
+    "FCALL", "FCALL_RO", "FUNCTION",  # a change takes a second; functions_test compares them
     "PSUBSCRIBE", "PUBLISH", "PUBSUB", "PUNSUBSCRIBE", "SPUBLISH", "SSUBSCRIBE", "SUBSCRIBE", "SUNSUBSCRIBE", "UNSUBSCRIBE",
 }
 MANUAL = Path(__file__).resolve().parents[3] / "docs" / "COMMANDS.md"
