@@ -47,6 +47,11 @@ void append_element(std::string& out, ValueType type, const Element& element) {
   if (type == ValueType::kSortedSet) append_fixed(out, std::bit_cast<uint64_t>(element.score));
 }
 
+void append_library(std::string& out, std::string_view code) {
+  append_fixed(out, Opcode::kFunctions);
+  append_string(out, code);
+}
+
 void seal_payload(std::string& value, uint16_t version) {
   append_fixed(value, version);
   append_fixed(value, checksum_of(value));

@@ -25,6 +25,8 @@ void append_string(std::string& out, std::string_view text);
 // A value is this byte, the number of its elements unless it is a string, and these.
 char code_of(ValueType type);
 void append_element(std::string& out, ValueType type, const Element& element);
+// Of functions, in a file or in what FUNCTION DUMP answers.
+void append_library(std::string& out, std::string_view code);
 // Makes a value what DUMP answers.
 void seal_payload(std::string& value, uint16_t version = kPlainVersion);
 

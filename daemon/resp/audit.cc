@@ -10,7 +10,8 @@ bool is_audited(const node::Request& request) {
   if (const auto* autopilot = std::get_if<node::AutopilotRequest>(&request))
     return !autopilot->is_question();
   if (const auto* script = std::get_if<node::ScriptRequest>(&request))
-    return script->verb == node::ScriptRequest::Verb::kFlush;
+    return script->verb == node::ScriptRequest::Verb::kFlush ||
+           script->verb == node::ScriptRequest::Verb::kRemoveLibraries;
   if (const auto* clients = std::get_if<node::ClientsRequest>(&request))
     return clients->verb != node::ClientsRequest::Verb::kList;
   if (const auto* backup = std::get_if<node::BackupRequest>(&request)) {

@@ -30,8 +30,11 @@ constexpr auto kOwnCommands = std::to_array<Command>({
     {{"EVALSHA_RO", -3, "readonly noscript stale", {.count_at = 2}, "scripting", "Runs a script that only reads, by its digest"}, handlers::eval},
     {{"EVAL_RO", -3, "readonly noscript stale", {.count_at = 2}, "scripting", "Runs a script that only reads"}, handlers::eval},
     {{"EXEC", 1, "noscript loading stale", {}, "transaction", "Runs what was queued since MULTI, in one step"}, handlers::exec},
+    {{"FCALL", -3, "noscript stale", {.count_at = 2}, "scripting", "Runs a function of a library on its keys, in one step"}, handlers::eval},
+    {{"FCALL_RO", -3, "readonly noscript stale", {.count_at = 2}, "scripting", "Runs a function that only reads"}, handlers::eval},
     {{"FLUSHALL", -1, "write", {}, "keyspace", "Deletes all keys"}, handlers::flush},
     {{"FLUSHDB", -1, "write", {}, "keyspace", "Deletes the keys of the database"}, handlers::flush},
+    {{"FUNCTION", -2, "noscript", {}, "scripting", "Loads, lists or removes the cluster's libraries of functions"}, handlers::function},
     {{"HELLO", -1, "noscript loading stale fast no_auth", {}, "connection", "Chooses the protocol version"}, handlers::hello},
     {{"INFO", -1, "readonly loading stale", {}, "", "Describes this daemon"}, handlers::info},
     {{"KEYS", 2, "readonly", {}, "keyspace", "All keys that match a pattern, in a small cluster"}, handlers::keys},
@@ -142,8 +145,7 @@ constexpr size_t kWordsBytesMax = 64 * 1024;
 // Whether a command without keys and values has more bytes than any use of it needs.
 bool is_too_long(const Command& command, const Arguments& arguments) {
   const bool has_values = command.has_keys() || command.value != nullptr ||
-                          command.handler == handlers::script ||
-                          command.handler == handlers::subscribe;
+                          command.group == "scripting" || command.handler == handlers::subscribe;
   if (has_values) return false;
   size_t bytes = 0;
   const size_t first = command.handler == handlers::scan_all ? 2 : 1;  // its cursor can hold a key

@@ -56,12 +56,31 @@ bool is_for_sentinel(const Command& command, const Arguments& arguments) {
   return !has_patterns;
 }
 
+// A library runs with the rights of each caller, so it is not for a user with fewer keys to change.
+bool may_use_libraries(const User& user, const Command& command, const node::ScriptRequest& asked,
+                       Action& action) {
+  using enum node::ScriptRequest::Verb;
+  if (asked.change == pb::LibraryChange::FLUSH) {
+    if (!user.may_flush) return refuse(user, command, "flush", action);
+    if (asked.verb == kRemoveLibraries) return true;
+  }
+  const bool changes = asked.verb == kLoadLibrary || asked.verb == kRestoreLibraries ||
+                       asked.verb == kRemoveLibraries;
+  if (!changes && asked.verb != kDumpLibraries && !asked.with_code) return true;
+  if (user.may_use_all() && (changes ? user.may_write : user.may_read)) return true;
+  answer_error(changes ? "NOPERM libraries are changed only by users who may write all keys"
+                       : "NOPERM the code of libraries is for users who may read all keys",
+               action);
+  return false;
+}
+
 }  // namespace
 
 bool is_permitted(const User& user, const Command& command, const Arguments& arguments,
                   Action& action) {
   if (command.handler == handlers::flush ||
-      (command.handler == handlers::script && equals_word(arguments[1], "FLUSH"))) {
+      ((command.handler == handlers::script || command.handler == handlers::function) &&
+       equals_word(arguments[1], "FLUSH"))) {
     return user.may_flush || refuse(user, command, "flush", action);
   }
   if ((command.reads() || (command.group == "pubsub" && !command.publishes())) && !user.may_read) {
@@ -121,6 +140,8 @@ bool is_permitted(const User& user, const Command& command, const Arguments& arg
 }
 
 bool is_permitted(const User& user, const Command& command, Action& action) {
+  if (command.handler == handlers::function && action.kind == Action::Kind::kRequest)
+    return may_use_libraries(user, command, std::get<node::ScriptRequest>(action.request), action);
   const auto* const causal = action.kind == Action::Kind::kRequest
                                  ? std::get_if<node::CausalPutRequest>(&action.request)
                                  : nullptr;

@@ -12,7 +12,6 @@ struct Group {
 
 constexpr auto kGroups = std::to_array<Group>({
     {"is for modules, and torc loads none", " MODULE "},
-    {"is for functions, and torc has scripts only: use EVAL", " FCALL FCALL_RO FUNCTION "},
     {"would have to move all keys of two databases at one moment", " SWAPDB "},
     {"is for geographic indexes, which torc does not have",
      " GEOADD GEODIST GEOHASH GEOPOS GEORADIUS GEORADIUSBYMEMBER GEOSEARCH GEOSEARCHSTORE "},

@@ -33,7 +33,9 @@ Need need_of(const node::Request& request, Budget& budget) {
   if (is_one_of<node::PlanRequest, node::ClientsRequest>(request))
     return {&budget.reports, budget.reports.limit()};
   const auto* const script = std::get_if<node::ScriptRequest>(&request);
-  if (script != nullptr && script->verb == node::ScriptRequest::Verb::kList)
+  using enum node::ScriptRequest::Verb;
+  if (script != nullptr &&
+      (script->verb == kList || script->verb == kListLibraries || script->verb == kDumpLibraries))
     return {&budget.reports, budget.reports.limit()};
   if (is_one_of<node::RingRequest>(request)) return {&budget.reports, kRingBytes};
   const auto* const migration = std::get_if<node::MigrationRequest>(&request);

@@ -61,7 +61,8 @@ void Transaction::add(node::Request request, Rendering rendering, const StepFact
   }
   size_t all_bytes = 0;
   for (const pb::AtomicStep& step : steps)
-    all_bytes += step.key().size() + step.value().size() + step.script().size();
+    all_bytes +=
+        step.key().size() + step.value().size() + step.script().size() + step.function().size();
   const bool is_short = all_bytes <= facts.value_bytes + kShortWordsBytes;
   if (!takes_command(is_short ? facts.value_bytes : all_bytes)) return;
   if (owners_of(asked) > owners_of(level)) level = asked;

@@ -171,5 +171,38 @@ TEST_CASE("scripts: all daemons know one, also after restarts, until SCRIPT FLUS
   CHECK(story.run_by_digest(2, "return 2") == "NOSCRIPT");
 }
 
+TEST_CASE("functions: no daemon runs replaced code, not even one that cannot read the new") {
+  PubsubStory story;
+  const auto load = [&story](const std::string& result) {
+    const std::string code =
+        "#!lua name=mine\nserver.register_function('f', function() return " + result + " end)";
+    const auto reply = story.call(
+        0, node::ScriptRequest{
+               node::ScriptRequest::Verb::kLoadLibrary, {code}, pb::LibraryChange::REPLACE});
+    CHECK(std::get<node::TextReply>(*reply).text == "$4\r\nmine\r\n");
+  };
+  // Without keys it needs no other daemon.
+  const auto run = [&story](size_t i) -> std::string {
+    pb::AtomicStep step = script_step("", {});
+    step.clear_script();
+    step.set_function("f");
+    const auto reply = story.call(i, request_on({}, {step}));
+    const auto* const done = std::get_if<node::AtomicReply>(&*reply);
+    return done != nullptr ? done->outcome.steps(0).value() : "refused";
+  };
+  load("1");
+  CHECK(run(1) == ":1\r\n");
+  load("2");
+  CHECK(run(1) == ":2\r\n");
+  CHECK(run(2) == ":2\r\n");
+  story.isolate(2);
+  load("3");
+  for (int attempt = 0; attempt < 2; ++attempt) CHECK(run(2) == "refused");
+  story.heal_network();
+  story.settle();
+  for (size_t i = 0; i < 3; ++i) story.restart(i);
+  CHECK(run(2) == ":3\r\n");
+}
+
 }  // namespace
 }  // namespace torc::sim::pubsub_test

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "daemon/node/coordinator/request_rules.h"
+#include "daemon/node/scripts/answers.h"
 #include "daemon/node/values/lua/script.h"
 #include "daemon/node/values/reply.h"
 #include "daemon/node/values/script_record.h"
@@ -16,6 +17,14 @@ bool is_script(const pb::AtomicStep& step) {
   return step.kind() == pb::AtomicStep::SCRIPT;
 }
 
+bool is_eval(const pb::AtomicStep& step) {
+  return is_script(step) && !step.has_function();
+}
+
+ErrorReply late_replicas() {
+  return {ErrorReply::kUnavailable, "too few replicas have answered in time"};
+}
+
 }  // namespace
 
 bool ScriptDesk::prepare(RequestId& id, Request& request) {
@@ -25,12 +34,18 @@ bool ScriptDesk::prepare(RequestId& id, Request& request) {
   };
   if (command == nullptr || std::ranges::none_of(command->steps(), may_publish)) return true;
   const auto is_cached = [this](const pb::AtomicStep& step) {
-    return !is_script(step) || (cache_.is_fresh() && cache_.find(step.sha()) != nullptr);
+    if (!is_script(step)) return true;
+    return (step.has_function() ? libraries_.is_fresh() : cache_.is_fresh()) &&
+           text_of(step) != nullptr;
   };
   if (!std::ranges::all_of(command->steps(), is_cached) || is_too_long(*command)) return false;
   complete(*command);
   id = runtime_.inner.expect(publishing_for(id));
   return true;
+}
+
+const std::string* ScriptDesk::text_of(const pb::AtomicStep& step) const {
+  return step.has_function() ? libraries_.find(step.function()) : cache_.find(step.sha());
 }
 
 bool ScriptDesk::is_too_long(const pb::AtomicCommand& command) const {
@@ -40,7 +55,7 @@ bool ScriptDesk::is_too_long(const pb::AtomicCommand& command) const {
   for (const pb::AtomicStep& step : command.steps()) {
     if (!is_script(step)) continue;
     size_t& text_bytes = given[step.sha()];
-    const std::string* const text = step.has_script() ? &step.script() : cache_.find(step.sha());
+    const std::string* const text = step.has_script() ? &step.script() : text_of(step);
     if (text != nullptr) text_bytes = text->size();
     bytes += text_bytes;
   }
@@ -48,11 +63,26 @@ bool ScriptDesk::is_too_long(const pb::AtomicCommand& command) const {
 }
 
 void ScriptDesk::wait(RequestId id, Request request) {
-  Waiter waiter{id, std::move(request), runtime_.now.at + request_timeout(*cluster_.view)};
   const uint64_t number = ++last_number_;
+  const Instant deadline = runtime_.now.at + request_timeout(*cluster_.view);
+  Waiter& waiter = waiting_.emplace(number, Waiter{id, std::move(request), deadline}).first->second;
+  if (std::ranges::none_of(command_of(waiter.request)->steps(), &pb::AtomicStep::has_function))
+    return wait_for_scripts(number);
+  // No function runs by a copy that is older than its request.
+  waiter.timer = runtime_.inner.at(deadline, [this, number] { give_up(number, late_replicas()); });
+  libraries_.refresh([this, number](const ErrorReply* error) {
+    if (!waiting_.contains(number)) return;
+    error != nullptr ? give_up(number, *error) : wait_for_scripts(number);
+  });
+}
+
+void ScriptDesk::wait_for_scripts(uint64_t number) {
+  Waiter& waiter = waiting_.at(number);
+  if (std::ranges::none_of(command_of(waiter.request)->steps(), is_eval))
+    return run_waiter(number, nullptr);
+  runtime_.inner.cancel(waiter.timer);
   waiter.timer =
       runtime_.inner.at(runtime_.now.at + kCacheWaitMax, [this, number] { on_waited(number); });
-  waiting_.emplace(number, std::move(waiter));
   cache_.refresh([this, number](const ErrorReply* error) { on_refreshed(number, error); });
 }
 
@@ -63,14 +93,13 @@ bool ScriptDesk::complete(pb::AtomicCommand& command) const {
   for (pb::AtomicStep& step : *command.mutable_steps()) {
     if (!is_script(step)) continue;
     if (step.has_script()) {
-      given.emplace(step.sha(), &step.script());
+      if (is_eval(step)) given.emplace(step.sha(), &step.script());
       continue;
     }
     const auto earlier = given.find(step.sha());
-    const std::string* const script =
-        earlier != given.end() ? earlier->second : cache_.find(step.sha());
+    const std::string* const script = earlier != given.end() ? earlier->second : text_of(step);
     if (script != nullptr) step.set_script(*script);
-    is_complete &= script != nullptr;
+    is_complete &= script != nullptr || step.has_function();
   }
   return is_complete;
 }
@@ -82,7 +111,7 @@ void ScriptDesk::on_refreshed(uint64_t number, const ErrorReply* error) {
   // As in Redis, EVAL makes its script known.
   std::map<std::string, std::string> unknown;
   for (const pb::AtomicStep& step : command_of(found->second.request)->steps()) {
-    if (is_script(step) && step.has_script() && cache_.find(step.sha()) == nullptr)
+    if (is_eval(step) && step.has_script() && cache_.find(step.sha()) == nullptr)
       unknown.emplace(step.sha(), step.script());
   }
   if (unknown.empty()) return run_waiter(number, nullptr);
@@ -104,7 +133,7 @@ void ScriptDesk::add(std::string script, bool is_for_good, Instant deadline, Add
   const auto check = std::make_shared<Check>(std::move(script));
   const auto compile = [check] { check->flaw = flaw_of_script(check->script); };
   const auto go_on = [this, check, is_for_good, deadline, then = std::move(then)](bool has_run) {
-    const ErrorReply busy{ErrorReply::kUnavailable, "other scripts have kept this daemon busy"};
+    const ErrorReply busy = busy_with_scripts();
     if (!has_run || !check->flaw.empty()) return then(has_run ? nullptr : &busy, check->flaw);
     cache_.add(std::move(check->script), is_for_good, deadline,
                [then](const ErrorReply* error) { then(error, {}); });
@@ -121,20 +150,26 @@ void ScriptDesk::on_waited(uint64_t number) {
   Waiter& waiter = waiting_.at(number);
   if (complete(*command_of(waiter.request))) return run_waiter(number, nullptr);
   waiter.timer = runtime_.inner.at(waiter.deadline, [this, number] {
-    const ErrorReply error{ErrorReply::kUnavailable, "too few replicas have answered in time"};
+    const ErrorReply error = late_replicas();
     run_waiter(number, &error);
   });
 }
 
 // `error`: why the cache may lack scripts. Else a step without its text answers NOSCRIPT.
 void ScriptDesk::run_waiter(uint64_t number, const ErrorReply* error) {
-  auto taken = waiting_.extract(number);
-  if (taken.empty()) return;
-  Waiter& waiter = taken.mapped();
-  runtime_.inner.cancel(waiter.timer);
-  if (complete(*command_of(waiter.request)) || error == nullptr) return run(std::move(waiter));
-  runtime_.answer(waiter.id, ErrorReply{ErrorReply::kUnavailable,
-                                        "the scripts cannot be read: " + error->message});
+  const auto found = waiting_.find(number);
+  if (found == waiting_.end()) return;
+  if (!complete(*command_of(found->second.request)) && error != nullptr)
+    return give_up(number, *error);
+  runtime_.inner.cancel(found->second.timer);
+  run(std::move(waiting_.extract(found).mapped()));
+}
+
+void ScriptDesk::give_up(uint64_t number, const ErrorReply& error) {
+  const auto taken = waiting_.extract(number);
+  runtime_.inner.cancel(taken.mapped().timer);
+  runtime_.answer(taken.mapped().id, ErrorReply{ErrorReply::kUnavailable,
+                                                "the scripts cannot be read: " + error.message});
 }
 
 void ScriptDesk::run(Waiter waiter) {
@@ -187,15 +222,21 @@ void ScriptDesk::on_script(RequestId id, ScriptRequest request) {
       return add(std::move(request.words.front()), true, {},
                  [this, id, answer](const ErrorReply* error, const std::string& flaw) {
                    if (flaw.empty()) return answer(error);
-                   TextReply reply;
-                   ReplyWriter(reply.text, Protocol::kResp2).error(flaw);
-                   runtime_.answer(id, std::move(reply));
+                   runtime_.answer(id, error_text(flaw));
                  });
     case ScriptRequest::Verb::kExists:
     case ScriptRequest::Verb::kList:
       return cache_.refresh(std::move(answer));
     case ScriptRequest::Verb::kFlush:
       return cache_.flush(std::move(answer));
+    case ScriptRequest::Verb::kLoadLibrary:
+    case ScriptRequest::Verb::kRestoreLibraries:
+    case ScriptRequest::Verb::kRemoveLibraries:
+      return libraries_.change(id, std::move(request));
+    case ScriptRequest::Verb::kListLibraries:
+    case ScriptRequest::Verb::kDumpLibraries:
+    case ScriptRequest::Verb::kCountLibraries:
+      return libraries_.report(id, std::move(request));
   }
 }
 

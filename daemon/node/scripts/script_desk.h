@@ -1,5 +1,5 @@
-// ScriptDesk: answers SCRIPT, and runs the requests that hold scripts or PUBLISH. It puts each
-// script's text into its step, so that it can run on any thread. What the steps have
+// ScriptDesk: answers SCRIPT and FUNCTION, and runs the requests that hold scripts or PUBLISH. It
+// puts each script's text into its step, so that it can run on any thread. What the steps have
 // published goes out when they have happened. Driven by its Node, and by its inner requests.
 #pragma once
 
@@ -10,6 +10,7 @@
 
 #include "daemon/node/base/cluster_state.h"
 #include "daemon/node/pubsub/broker.h"
+#include "daemon/node/scripts/library_cache.h"
 #include "daemon/node/scripts/script_cache.h"
 
 namespace torc::node {
@@ -37,6 +38,9 @@ class ScriptDesk {
     Deadlines::Handle timer = 0;
   };
 
+  // By the copies, whether they count or not; or null.
+  const std::string* text_of(const pb::AtomicStep& step) const;
+  void wait_for_scripts(uint64_t number);
   // Gives the steps their texts. False: some are not known.
   bool complete(pb::AtomicCommand& command) const;
   // Makes it known to the cluster, if it compiles. `then` is told of the error, or else why not.
@@ -45,6 +49,7 @@ class ScriptDesk {
   void on_refreshed(uint64_t number, const ErrorReply* error);
   void on_waited(uint64_t number);
   void run_waiter(uint64_t number, const ErrorReply* error);
+  void give_up(uint64_t number, const ErrorReply& error);
   void run(Waiter waiter);
   InnerRequests::Then publishing_for(RequestId id);
   // A short digest can stand for a long text.
@@ -54,6 +59,7 @@ class ScriptDesk {
   const ClusterState& cluster_;
   Broker& broker_;
   ScriptCache cache_{runtime_};
+  LibraryCache libraries_{runtime_};
   std::map<uint64_t, Waiter> waiting_;
   uint64_t last_number_ = 0;
 };

@@ -13,6 +13,10 @@ constexpr size_t kAllScriptsBytesMax = 8 << 20;
 // Of those that came by EVAL alone, the newest so many are kept: a program may make up a script for
 // each call.
 constexpr size_t kEvaluatedScriptsMax = 500;
+// Of all libraries. These have the limits of scripts on bytes, too.
+constexpr size_t kFunctionsMax = 10'000;
+constexpr const char* kTooManyFunctions =
+    "TOOBIG there can be 10000 functions, and a library's names and descriptions can have 1 MiB";
 
 // The step KEEP_SCRIPT.
 pb::StepOutcome keep_script(const pb::AtomicStep& step, Key& key);

@@ -10,6 +10,7 @@
 #include "daemon/node/values/aborts.h"
 #include "daemon/node/values/command_table.h"
 #include "daemon/node/values/expiry.h"
+#include "daemon/node/values/library_record.h"
 #include "daemon/node/values/lua/script.h"
 #include "daemon/node/values/script_record.h"
 #include "storage/tree/layout.h"
@@ -74,6 +75,7 @@ pb::StepOutcome run_step(const pb::AtomicStep& step, Keyspace& keyspace) {
   if (step.kind() == pb::AtomicStep::SCRIPT) return run_script(step, keyspace);
   Key* const key = keyspace.find(step.key());
   assert(key != nullptr);
+  if (step.kind() == pb::AtomicStep::CHANGE_LIBRARIES) return change_libraries(step, *key);
   return step.kind() == pb::AtomicStep::RESTORE ? restore(step, *key, keyspace)
                                                 : keep_script(step, *key);
 }

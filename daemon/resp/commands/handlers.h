@@ -26,6 +26,9 @@ constexpr std::string_view kConfigWords =
     "ERR torc has CONFIG GET only, and CONFIG SET for slowlog-*: it is set by the flags and the "
     "configuration file of torcd";
 
+// SCRIPT KILL and FUNCTION KILL: each run ends at its limits.
+constexpr const char* kNotBusy = "NOTBUSY No scripts in execution right now.";
+
 namespace handlers {
 
 #define TORC_HANDLER(name) \
@@ -40,6 +43,8 @@ TORC_HANDLER(mset);
 TORC_HANDLER(call);
 TORC_HANDLER(eval);
 TORC_HANDLER(script);
+// function_commands.cc
+TORC_HANDLER(function);
 // pubsub_commands.cc
 TORC_HANDLER(publish);
 TORC_HANDLER(subscribe);

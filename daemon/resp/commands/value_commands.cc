@@ -218,8 +218,11 @@ void call(const Arguments& arguments, Connection& connection, Action& action) {
 void eval(const Arguments& arguments, Connection& connection, Action& action) {
   constexpr size_t kShaBytes = 40;
   const Command& command = command_of(action);
-  const bool has_text = !command.name.contains("SHA");
-  if (!has_text && arguments[1].size() != kShaBytes) return answer_error(node::kNoScript, action);
+  const bool is_function = command.name.starts_with("FCALL");
+  const bool has_sha = command.name.contains("SHA");
+  if (has_sha && arguments[1].size() != kShaBytes) return answer_error(node::kNoScript, action);
+  if (is_function && !parse_integer(arguments[2]))
+    return answer_error("ERR Bad number of keys provided", action);
   if (!check_key_count(arguments, action) || !check_script(arguments[1], action)) return;
   if (!check_words(arguments, 0, action)) return;
   const auto keys = checked_keys(command, arguments, action);
@@ -228,8 +231,9 @@ void eval(const Arguments& arguments, Connection& connection, Action& action) {
                                       connection.write_level, connection, action);
   step.set_kind(pb::AtomicStep::SCRIPT);
   step.set_wants_value(true);
-  step.set_sha(has_text ? node::sha_of(arguments[1]) : lower_case(arguments[1]));
-  if (has_text) step.set_script(std::string(arguments[1]));
+  if (is_function) return step.set_function(lower_case(arguments[1]));
+  step.set_sha(has_sha ? lower_case(arguments[1]) : node::sha_of(arguments[1]));
+  if (!has_sha) step.set_script(std::string(arguments[1]));
 }
 
 void script(const Arguments& arguments, Connection& /*connection*/, Action& action) {
@@ -248,8 +252,8 @@ void script(const Arguments& arguments, Connection& /*connection*/, Action& acti
   } else if (what == "list") {
     if (arguments.size() != 2) return answer_wrong_arity("script|list", action);
     asked.verb = Verb::kList;
-  } else if (what == "kill") {  // each ends at its limits
-    return answer_error("NOTBUSY No scripts in execution right now.", action);
+  } else if (what == "kill") {
+    return answer_error(kNotBusy, action);
   } else if (what != "flush") {
     return answer_refusal("ERR unknown subcommand '" + escaped(arguments[1], 64) +
                               "': torc knows SCRIPT LOAD EXISTS LIST FLUSH",

@@ -8,7 +8,6 @@ namespace torc::resp::refusals_test {
 namespace {
 
 TEST_CASE("refusals: what Redis has and torc has not is refused by name, with the reason") {
-  CHECK(refusal_of("fcall") == "ERR 'FCALL' is for functions, and torc has scripts only: use EVAL");
   CHECK(refusal_of("GEOADD") == "ERR 'GEOADD' is for geographic indexes, which torc does not have");
   CHECK(refusal_of("Module") == "ERR 'MODULE' is for modules, and torc loads none");
 }

@@ -1,13 +1,16 @@
 #include "daemon/node/values/lua/compiler.h"
 
+#include <absl/strings/ascii.h>
+
 #include <algorithm>
-#include <array>
 #include <expected>
+#include <optional>
 #include <ranges>
 #include <utility>
 
 #include "daemon/input/quoting.h"
 #include "daemon/node/values/lua/sandbox.h"
+#include "daemon/node/values/lua/script.h"
 #include "daemon/node/values/words.h"
 
 namespace torc::node::lua {
@@ -17,9 +20,6 @@ constexpr size_t kEntryBytes = 256;  // besides the text and the bytecode
 
 // Whether a first line such as "#!lua flags=no-writes" forbids writes.
 std::expected<bool, std::string> read_shebang(std::string_view line) {
-  // The others are about states that a daemon is never in.
-  constexpr std::array<std::string_view, 5> kFlags = {"no-writes", "allow-oom", "allow-stale",
-                                                      "no-cluster", "allow-cross-slot-keys"};
   constexpr std::string_view kOption = "flags=";
   const auto refuse = [](const std::string& why, std::string_view word) {
     return std::unexpected("ERR " + why + ": " + escaped(word, 64));
@@ -37,16 +37,44 @@ std::expected<bool, std::string> read_shebang(std::string_view line) {
     if (!word.starts_with(kOption)) return refuse("Unknown lua shebang option", word);
     for (const auto part : std::views::split(std::string_view(word).substr(kOption.size()), ',')) {
       const std::string_view flag(part.begin(), part.end());
-      if (std::ranges::find(kFlags, flag) == kFlags.end())
+      if (!std::ranges::contains(kScriptFlags, flag))
         return refuse("Unexpected flag in script shebang", flag);
       is_read_only |= flag == "no-writes";
     }
   }
 }
 
+// The name in the first line of a library: "#!lua name=mine".
+std::expected<std::string, std::string> read_library_name(std::string_view code) {
+  constexpr std::string_view kOption = "NAME=";
+  constexpr const char* kInvalid = "ERR Invalid library metadata";
+  if (!code.starts_with("#!")) return std::unexpected("ERR Missing library metadata");
+  if (!code.contains('\n')) return std::unexpected(kInvalid);
+  std::string_view line = code.substr(0, code.find('\n'));
+  std::string engine;
+  if (!input::take_word(line, engine)) return std::unexpected(kInvalid);
+  std::optional<std::string> name;
+  while (true) {
+    std::string word;
+    const auto is_taken = input::take_word(line, word);
+    if (!is_taken) return std::unexpected(kInvalid);
+    if (!*is_taken) break;
+    if (!equals_word(word.substr(0, kOption.size()), kOption))
+      return std::unexpected("ERR Invalid metadata value given: " + escaped(word, 64));
+    if (name)
+      return std::unexpected("ERR Invalid metadata value, name argument was given multiple times");
+    name = word.substr(kOption.size());
+  }
+  if (!name) return std::unexpected("ERR Library name was not given");
+  if (!is_plain_name(*name)) return std::unexpected(std::string("ERR Library") + kNamesRule);
+  if (equals_word(engine, "#!LUA")) return *name;
+  return std::unexpected("ERR Engine '" + escaped(engine.substr(2), 64) + "' not found");
+}
+
 // Pushes the function; else returns the error.
-std::string parse_code(lua_State* state, std::string_view code) {
-  const std::string prefix = "ERR Error compiling script (new function): ";
+std::string parse_code(lua_State* state, std::string_view code, bool is_library) {
+  const std::string prefix =
+      is_library ? "ERR Error compiling function: " : "ERR Error compiling script (new function): ";
   if (code.starts_with(LUA_SIGNATURE[0])) return prefix + "bytecode is not taken";
   // The parser holds strings that the collector does not know of.
   lua_gc(state, LUA_GCSTOP, 0);
@@ -58,14 +86,20 @@ std::string parse_code(lua_State* state, std::string_view code) {
         rest.empty() || Sandbox::of(reading).may_go_on() ? std::min(rest.size(), kPieceBytes) : 0;
     return std::exchange(rest, rest.substr(*size)).data();
   };
-  const int failed = lua_load(state, next_piece, &code, kChunkName);
+  const int failed =
+      lua_load(state, next_piece, &code, is_library ? kLibraryChunkName : kChunkName);
   if (const char* const limit = Sandbox::of(state).limit_met()) return limit;
   return failed != 0 ? prefix + std::string(text_at(state, -1).substr(0, kErrorBytesMax)) : "";
 }
 
-Compiled compile_anew(Snapshot& snapshot, std::string_view script) {
+Compiled compile_anew(Snapshot& snapshot, std::string_view script, bool is_library) {
   Compiled compiled;
-  if (script.starts_with("#!")) {
+  if (is_library) {
+    const auto name = read_library_name(script);
+    if (!name) return {.error = name.error()};
+    compiled.library = *name;
+    script.remove_prefix(script.find('\n'));
+  } else if (script.starts_with("#!")) {
     const size_t end = script.find('\n');
     if (end == std::string_view::npos) return {.error = "ERR Invalid script shebang"};
     const auto is_read_only = read_shebang(script.substr(0, end));
@@ -75,7 +109,7 @@ Compiled compile_anew(Snapshot& snapshot, std::string_view script) {
   }
   uint64_t work = script.size();
   const Sandbox sandbox(snapshot, work);
-  compiled.error = parse_code(sandbox.state(), script);
+  compiled.error = parse_code(sandbox.state(), script, is_library);
   compiled.has_met_limit = sandbox.limit_met() != nullptr;
   compiled.work = work;
   if (!compiled.error.empty()) return compiled;
@@ -102,9 +136,16 @@ void make_image(Snapshot& snapshot, Compiled& compiled) {
 
 }  // namespace
 
-const Compiled& Compiler::compile(std::string_view script) {
-  if (const auto found = known_.find(script); found != known_.end()) return found->second;
-  Compiled compiled = compile_anew(snapshot_, script);
+bool is_plain_name(std::string_view name) {
+  const auto is_plain = [](char c) { return absl::ascii_isalnum(c) || c == '_'; };
+  return !name.empty() && std::ranges::all_of(name, is_plain);
+}
+
+const Compiled& Compiler::compile(std::string_view script, bool is_library) {
+  // By its first line, no text compiles both as a script and as a library.
+  const auto found = known_.find(script);
+  if (found != known_.end() && found->second.library.empty() != is_library) return found->second;
+  Compiled compiled = compile_anew(snapshot_, script, is_library);
   if (!compiled.error.empty()) return refused_ = std::move(compiled);
   make_image(snapshot_, compiled);
   const size_t bytes =

@@ -18,6 +18,7 @@ namespace torc::node::lua {
 constexpr size_t kMemoryBytesMax = 64 << 20;
 constexpr size_t kErrorBytesMax = 4096;
 constexpr const char* kChunkName = "@user_script";
+constexpr const char* kLibraryChunkName = "@user_function";
 
 class Sandbox {
  public:

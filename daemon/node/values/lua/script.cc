@@ -9,12 +9,29 @@
 #include "daemon/node/values/lua/compiler.h"
 #include "daemon/node/values/lua/conversions.h"
 #include "daemon/node/values/lua/libraries.h"
+#include "daemon/node/values/lua/registration.h"
 #include "daemon/node/values/other_keys.h"
 #include "daemon/node/values/script_record.h"
 
 namespace torc::node {
 namespace lua {
 namespace {
+
+// Calls the function at the bottom of a new state's stack, with the environment and the script.
+bool call_main(lua_State* state, const Compiled& script, int results) {
+  const std::string& code = script.bytecode;
+  return (code.empty() || luaL_loadbuffer(state, code.data(), code.size(), kChunkName) == 0) &&
+         lua_pcall(state, 2, results, 0) == 0;
+}
+
+// In Lua's registry, since making it could meet a limit outside of any protected call.
+constexpr const char* kLoadMain = "main of a load";
+
+// Leaves only the script of these two arguments.
+void set_environment(lua_State* state) {
+  lua_insert(state, 1);
+  lua_setfenv(state, 1);
+}
 
 // One run of a script. The functions of the table `redis` find it as the owner of the sandbox.
 class Run {
@@ -24,6 +41,14 @@ class Run {
     lua_pushcfunction(state, member<&Run::main>);
     open_libraries(state);
     open_redis(state);
+    open_registration(state);
+    lua_pushvalue(state, LUA_REGISTRYINDEX);
+    set_function(state, kLoadMain, [](lua_State* inner) {
+      set_environment(inner);
+      register_functions(inner);
+      return 1;
+    });
+    lua_pop(state, 1);
     for (const char* const name : {"KEYS", "ARGV"}) {
       lua_pushboolean(state, 0);  // so that no run has to make room for them
       lua_setglobal(state, name);
@@ -50,11 +75,7 @@ class Run {
     std::ranges::sort(declared_);
 
     lua_State* const state = sandbox_.state();
-    const std::string& code = script.bytecode;
-    if ((!code.empty() && luaL_loadbuffer(state, code.data(), code.size(), kChunkName) != 0) ||
-        lua_pcall(state, 2, 0, 0) != 0) {
-      error_ = "ERR " + std::string(text_at(state, -1));
-    }
+    if (!call_main(state, script, 0)) error_ = "ERR " + std::string(text_at(state, -1));
     pb::StepOutcome outcome;
     if (sandbox_.limit_met() != nullptr) {
       error_ = sandbox_.limit_met();
@@ -73,13 +94,17 @@ class Run {
 
   // Its arguments are the environment and the compiled script.
   int main(lua_State* state) {
-    lua_insert(state, 1);
-    lua_setfenv(state, 1);
-    set_words(state, "KEYS", 1, 1 + declared_.size());
-    set_words(state, "ARGV", 1 + declared_.size(), words_.arguments().size());
+    set_environment(state);
+    if (step_.has_function()) choose_function(state);
+    push_words(state, 1, 1 + declared_.size());
+    push_words(state, 1 + declared_.size(), words_.arguments().size());
+    // A function has them as arguments instead.
+    if (step_.has_function()) lua_settop(state, lua_gettop(state) + 2);
+    lua_setglobal(state, "ARGV");
+    lua_setglobal(state, "KEYS");
     lua_pushcfunction(state, member<&Run::note_error>);
     lua_insert(state, 1);
-    if (lua_pcall(state, 0, 1, 1) != 0) {
+    if (lua_pcall(state, lua_gettop(state) - 2, 1, 1) != 0) {
       if (error_.empty()) error_ = "ERR the script has failed while it handled an error";
       return 0;
     }
@@ -88,13 +113,24 @@ class Run {
     return 0;
   }
 
-  void set_words(lua_State* state, const char* name, size_t begin, size_t end) const {
+  // In the place of its library.
+  void choose_function(lua_State* state) {
+    register_functions(state);
+    pick_function(state, step_.function());
+    is_read_only_ = (lua_tointeger(state, -1) & 1) != 0;
+    static_assert(kScriptFlags[0] == "no-writes");
+    lua_pop(state, 1);
+    if (is_read_only_ || !step_.is_read_only()) return;
+    push_text(state, "Can not execute a script with write flag using *_ro command.");
+    raise_top(state);
+  }
+
+  void push_words(lua_State* state, size_t begin, size_t end) const {
     lua_createtable(state, static_cast<int>(end - std::min(begin, end)), 0);
     for (size_t i = begin; i < end; ++i) {
       push_text(state, words_.arguments()[i]);
       lua_rawseti(state, -2, static_cast<int>(i - begin + 1));
     }
-    lua_setglobal(state, name);
   }
 
   // Runs where the error was raised, so it sees the line.
@@ -110,9 +146,10 @@ class Run {
     lua_Debug frame{};
     for (int level = 1; frame.currentline <= 0 && lua_getstack(state, level, &frame) != 0; ++level)
       lua_getinfo(state, "l", &frame);
-    error_ = (is_table ? "" : "ERR ") + std::string(words.substr(0, kErrorBytesMax)) +
-             " script: " + step_.sha() + ", on @user_script:" + std::to_string(frame.currentline) +
-             ".";
+    error_ = (is_table ? "" : "ERR ") + std::string(words.substr(0, kErrorBytesMax)) + " script: " +
+             (step_.has_function() ? std::string("on ") + kLibraryChunkName
+                                   : step_.sha() + ", on " + kChunkName) +
+             ":" + std::to_string(frame.currentline) + ".";
     return 1;
   }
 
@@ -153,6 +190,8 @@ class Run {
     lua_setfield(state, -2, "REDIS_VERSION");
     lua_pushinteger(state, 0x070000);
     lua_setfield(state, -2, "REDIS_VERSION_NUM");
+    lua_pushvalue(state, -1);
+    lua_setglobal(state, "server");
     lua_setglobal(state, "redis");
   }
 
@@ -325,11 +364,11 @@ OfThread& of_thread() {
 pb::StepOutcome run_script(const pb::AtomicStep& step, Keyspace& keyspace) {
   pb::StepOutcome refusal;
   if (!step.has_script()) {
-    refusal.set_error(kNoScript);
+    refusal.set_error(step.has_function() ? "ERR Function not found" : kNoScript);
     return refusal;
   }
   auto& [snapshot, compiler] = lua::of_thread();
-  const lua::Compiled& script = compiler.compile(step.script());
+  const lua::Compiled& script = compiler.compile(step.script(), step.has_function());
   keyspace.work += script.work;
   if (script.error.empty()) return lua::Run(snapshot, script.image, step, keyspace).run(script);
   refusal.set_error(script.error);
@@ -339,6 +378,30 @@ pb::StepOutcome run_script(const pb::AtomicStep& step, Keyspace& keyspace) {
 
 std::string flaw_of_script(std::string_view script) {
   return lua::of_thread().compiler.compile(script).error;
+}
+
+std::expected<pb::Library, std::string> load_library(std::string_view code, uint64_t& work) {
+  if (code.size() > kScriptBytesMax) return std::unexpected("TOOBIG a library can have 1 MiB");
+  auto& [snapshot, compiler] = lua::of_thread();
+  const lua::Compiled& compiled = compiler.compile(code, true);
+  work += compiled.work;
+  if (!compiled.error.empty()) return std::unexpected(compiled.error);
+  const lua::Sandbox sandbox(snapshot, work, kWorkMax, nullptr, nullptr, compiled.image);
+  lua_State* const state = sandbox.state();
+  // This takes the place of Run::main().
+  lua_getfield(state, LUA_REGISTRYINDEX, lua::kLoadMain);
+  lua_replace(state, 1);
+  const bool has_run = lua::call_main(state, compiled, 1);
+  if (sandbox.limit_met() != nullptr) return std::unexpected(sandbox.limit_met());
+  if (!has_run) {
+    return std::unexpected("ERR Error registering functions: ERR " +
+                           std::string(lua::text_at(state, -1).substr(0, lua::kErrorBytesMax)));
+  }
+  auto library = lua::describe_functions(state);
+  if (!library) return library;
+  library->set_name(compiled.library);
+  library->set_code(std::string(code));
+  return library;
 }
 
 }  // namespace torc::node
