@@ -21,7 +21,7 @@ struct Exported {
   DumpWriter dump{};
   std::optional<RdbExport> rdb{};  // takes its place
   size_t keys = 0;
-  size_t scripts = 0;
+  CodeCount code{};
   size_t flawed = 0;  // keys that the dump lacks
   bool has_unreadable_keys = false;
 
@@ -35,7 +35,7 @@ struct Exported {
     } else if (piece.type != "script") {
       if (Outcome added = rdb->add(piece); !added) return added;
     }
-    if (piece.is_last && !piece.is_abandoned) ++(piece.type == "script" ? scripts : keys);
+    if (piece.is_last && !piece.is_abandoned) piece.is_code() ? code.add(piece) : void(++keys);
     if (!piece.flaw.empty()) {
       print(key_text(piece.key, piece.database) + " is not exported: " + piece.flaw + "\n", stderr);
       ++flawed;
@@ -46,9 +46,9 @@ struct Exported {
 
   std::string summary() const {
     const std::string text = "exported " + std::to_string(keys) + " keys";
-    if (scripts == 0) return text + "\n";
-    return text + (rdb ? "; an RDB file cannot hold the " : " and ") + counted(scripts, "script") +
-           "\n";
+    if (!rdb || code.scripts == 0) return text + code.text() + "\n";
+    return text + CodeCount{.libraries = code.libraries}.text() + "; an RDB file cannot hold the " +
+           counted(code.scripts, "script") + "\n";
   }
 };
 

@@ -10,6 +10,7 @@
 
 #include "daemon/ctl/backup/backup_parts.h"
 #include "daemon/ctl/backup/stored_keys.h"
+#include "daemon/node/base/atomic.pb.h"
 #include "daemon/node/base/peer.pb.h"
 #include "storage/key_codec.h"
 #include "storage/recovery/loose_tables.h"
@@ -54,10 +55,17 @@ RecordLookup lookup_in(const storage::LooseTables& tables) {
 StoredKeys::Outcome visit_record(uint32_t partition, std::string_view key,
                                  const storage::RecordView& record, StoredKeys& keys,
                                  const BackupReader::Visitor& visitor) {
-  if (!storage::is_reserved(key) || key != storage::scripts_key())
-    return keys.add(key, record, partition);
-  for (const std::string_view script : storage::scripts_in(record.value)) {
-    const BackupKey found{.key = {}, .values = {std::string(script)}, .is_script = true};
+  if (!storage::is_reserved(key)) return keys.add(key, record, partition);
+  const bool has_libraries = key == storage::libraries_key();
+  if (!has_libraries && key != storage::scripts_key()) return keys.add(key, record, partition);
+  pb::Libraries libraries;
+  if (has_libraries && !libraries.ParseFromString(std::string(record.value)))
+    return std::unexpected("the libraries of functions are damaged");
+  storage::Elements texts = has_libraries ? storage::Elements() : storage::scripts_in(record.value);
+  for (const pb::Library& library : libraries.all()) texts.emplace_back(library.code());
+  for (const std::string_view text : texts) {
+    const BackupKey found{
+        .key = {}, .values = {std::string(text)}, .is_script = true, .is_library = has_libraries};
     if (auto visited = visitor(found); !visited) return visited;
   }
   return {};

@@ -27,7 +27,8 @@ struct BackupKey {
   std::vector<std::string> values{};  // one, unless it is causal
   uint64_t expires_at_ms = 0;         // since the Unix epoch; 0: never
   storage::ValueType type = storage::ValueType::kString;
-  bool is_script = false;  // no key: the value is its text
+  bool is_script = false;   // no key: the value is its text
+  bool is_library = false;  // with that: it is one of functions
   // Where the pages are, if the value is a root.
   uint32_t partition = 0;
   std::span<const RecordLookup> stores{};

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -15,6 +16,7 @@
 #include "daemon/ctl/backup/resume_advice.h"
 #include "daemon/ctl/backup/staged_restore.h"
 #include "daemon/ctl/backup/stored_pages.h"
+#include "daemon/ctl/backup/stored_pieces.h"
 #include "daemon/ctl/cluster_status.h"
 #include "daemon/ctl/command_reader.h"
 #include "daemon/ctl/commands.h"
@@ -87,7 +89,8 @@ class Restorer {
       : client_(client), overwrites_(options.overwrites), pattern_(options.pattern) {}
 
   Outcome add(const BackupKey& key) {
-    if (key.is_script) return pattern_ ? Outcome() : load(key.values.front());
+    if (key.is_script)
+      return pattern_ ? Outcome() : give_stored(key, std::bind_front(&Restorer::load, this));
     if (pattern_ && !pattern_->matches(key.key)) {
       ++unmatched_;
       return {};
@@ -116,8 +119,7 @@ class Restorer {
   }
 
   std::string summary() const {
-    std::string words = "restored " + std::to_string(restored_) + " keys" +
-                        (scripts_ > 0 ? " and " + counted(scripts_, "script") : "") + "\n";
+    std::string words = "restored " + std::to_string(restored_) + " keys" + code_.text() + "\n";
     if (overwrites_)
       words += std::to_string(replaced_) + " of the keys have replaced one in the cluster\n";
     const size_t without_left = words.size();
@@ -141,11 +143,10 @@ class Restorer {
     for (const auto& [key, why] : refused_) {
       print("not restored: " + quoted_word(storage::plain_name(key)) + ": " + why + "\n", stderr);
     }
-    if (refused_.size() + deleted_ + refused_scripts_ == 0) return {};
+    if (refused_.size() + deleted_ + refused_code_.sum() == 0) return {};
     return std::unexpected(
         "the restore is not complete: the cluster lacks " +
-        counted(refused_.size() + deleted_, "key") +
-        (refused_scripts_ > 0 ? " and " + counted(refused_scripts_, "script") : "") +
+        counted(refused_.size() + deleted_, "key") + refused_code_.text() +
         (deleted_ > 0 ? "; for the deleted ones, run it again later with --merge" : ""));
   }
 
@@ -227,17 +228,24 @@ class Restorer {
     return {};
   }
 
-  Outcome load(const std::string& script) {
-    const auto replies = ask_with_retries(client_, {{"SCRIPT", "LOAD", script}});
+  Outcome load(const KeyPiece& code) {
+    WordViews command(code.commands.front().begin(), code.commands.front().end());
+    if (!overwrites_) std::erase(command, "REPLACE");
+    const auto replies = ask_with_retries(client_, {command});
     if (!replies) return std::unexpected(replies.error());
     const redisReply& reply = *replies->front();
     if (is_transient(reply)) return std::unexpected(std::string(text_of(reply)));
+    if (text_of(reply).starts_with("ERR Library '")) {
+      print("left the library " + quoted_word(command.back()) + " as it is in the cluster\n",
+            stderr);
+      return {};
+    }
     if (reply.type == REDIS_REPLY_ERROR) {
-      print("not restored: the script " + quoted_word(script) + ": " + std::string(text_of(reply)) +
-                "\n",
+      print("not restored: the " + code.type + " " + quoted_word(command.back()) + ": " +
+                std::string(text_of(reply)) + "\n",
             stderr);
     }
-    ++(reply.type == REDIS_REPLY_ERROR ? refused_scripts_ : scripts_);
+    (reply.type == REDIS_REPLY_ERROR ? refused_code_ : code_).add(code);
     return {};
   }
 
@@ -406,8 +414,8 @@ class Restorer {
   size_t unmatched_ = 0;
   size_t expired_ = 0;
   size_t deleted_ = 0;
-  size_t scripts_ = 0;
-  size_t refused_scripts_ = 0;
+  CodeCount code_;
+  CodeCount refused_code_;
   std::map<std::string, std::string> refused_;  // keys, and why
   std::set<std::string> of_other_kind_;         // keys of the group that have answered WRONGTYPE
   const bool is_terminal_ = isatty(STDERR_FILENO) != 0;

@@ -27,6 +27,7 @@ class StoredStream final : public VisitedStream {
 }  // namespace
 
 Outcome give_stored(const BackupKey& key, const KeySink& sink) {
+  if (key.is_library) return sink(library_piece(key.values.front()));
   if (key.is_script) return sink(script_piece(key.values.front()));
   std::optional<long long> at_ms;
   if (key.expires_at_ms != 0) at_ms = static_cast<long long>(key.expires_at_ms);

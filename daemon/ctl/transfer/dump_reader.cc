@@ -75,6 +75,9 @@ KeyPiece piece_of_command(InputCommand command, uint32_t database) {
   const Words& words = command.words;
   if (is_named(command, "script") && words.size() == 3 && input::lower_case(words[1]) == "load") {
     piece.type = "script";
+  } else if (is_named(command, "function") && words.size() >= 3 &&
+             input::lower_case(words[1]) == "load") {
+    piece.type = "library";
   } else if (words.size() > 1 && !is_named(command, "auth")) {
     piece.key = words[1];
   }

@@ -125,7 +125,10 @@ class Follower {
 
   Outcome copy_all(Keyspace& source) {
     copied_ = 0;
-    const Outcome read = source.scan([&](Client& client, const WordViews& keys) {
+    Outcome read =
+        source.give_libraries([this](KeyPiece piece) { return write(std::move(piece)); });
+    if (!read) return read;
+    read = source.scan([&](Client& client, const WordViews& keys) {
       Master& master = *std::ranges::find(masters_, &client,
                                           [](const Master& one) { return &one.feed.server(); });
       return source.read(client, keys, [&](KeyPiece piece) {

@@ -1,6 +1,5 @@
 #include "daemon/ctl/transfer/import_tally.h"
 
-#include "daemon/ctl/counted.h"
 #include "daemon/ctl/transfer/progress.h"
 
 namespace torc::ctl {
@@ -8,16 +7,16 @@ namespace {
 
 // `line 7, key "k"`
 std::string place_of(const KeyPiece& piece) {
-  std::string what = piece.type == "script" ? "a script" : key_text(piece.key, piece.database);
+  std::string what = piece.is_code() ? "a " + piece.type : key_text(piece.key, piece.database);
   if (piece.line == 0) return what;
-  const bool has_name = piece.type == "script" || !piece.key.empty();
+  const bool has_name = piece.is_code() || !piece.key.empty();
   return "line " + std::to_string(piece.line) + (has_name ? ", " + what : "");
 }
 
 }  // namespace
 
 Outcome ImportTally::count(const KeyPiece& last, const std::string& error) {
-  if (error.empty() && last.type != "none") ++(last.type == "script" ? scripts_ : keys_);
+  if (error.empty() && last.type != "none") last.is_code() ? code_.add(last) : void(++keys_);
   if (error.empty()) return {};
   const std::string words = place_of(last) + ": " + error;
   if (!is_refusal(last, error)) {
@@ -31,8 +30,7 @@ Outcome ImportTally::count(const KeyPiece& last, const std::string& error) {
 }
 
 std::string ImportTally::stored_text() const {
-  return std::to_string(keys_) + " keys" +
-         (scripts_ > 0 ? " and " + counted(scripts_, "script") : "");
+  return std::to_string(keys_) + " keys" + code_.text();
 }
 
 }  // namespace torc::ctl

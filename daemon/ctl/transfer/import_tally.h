@@ -20,7 +20,7 @@ class ImportTally {
     return [this](const KeyPiece& last, const std::string& error) { return count(last, error); };
   }
 
-  size_t stored() const { return keys_ + scripts_; }
+  size_t stored() const { return keys_ + code_.sum(); }
   size_t skipped() const { return skipped_; }
   // "3 keys and 1 script"
   std::string stored_text() const;
@@ -30,7 +30,7 @@ class ImportTally {
 
   const std::string skip_label_;
   size_t keys_ = 0;
-  size_t scripts_ = 0;
+  CodeCount code_;
   size_t skipped_ = 0;
 };
 

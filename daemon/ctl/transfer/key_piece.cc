@@ -7,6 +7,7 @@
 
 #include "daemon/ctl/client.h"
 #include "daemon/ctl/command_reader.h"
+#include "daemon/ctl/counted.h"
 #include "daemon/input/text.h"
 
 namespace torc::ctl {
@@ -128,6 +129,15 @@ Outcome give_key(KeyPiece head, Words elements, std::optional<long long> expires
 
 KeyPiece script_piece(std::string_view script) {
   return {.type = "script", .commands = {Words{"SCRIPT", "LOAD", std::string(script)}}};
+}
+
+KeyPiece library_piece(std::string_view code) {
+  return {.type = "library", .commands = {Words{"FUNCTION", "LOAD", "REPLACE", std::string(code)}}};
+}
+
+std::string CodeCount::text() const {
+  return (scripts > 0 ? " and " + counted(scripts, "script") : "") +
+         (libraries > 0 ? " and " + counted(libraries, "library", "libraries") : "");
 }
 
 size_t key_position(const Words& command) {

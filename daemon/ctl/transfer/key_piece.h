@@ -56,7 +56,7 @@ const CollectionType* collection_type_named(std::string_view name);
 struct KeyPiece {
   uint32_t database = 0;
   std::string key{};
-  // As TYPE answers, or "script". A piece of the type "none" deletes its key.
+  // As TYPE answers, or "script" or "library". A piece of the type "none" deletes its key.
   std::string type{};
   std::vector<Words> commands{};
   bool replaces = true;  // false: its elements are added to the key that is there
@@ -71,6 +71,7 @@ struct KeyPiece {
 
   // A collection or a stream, which takes several commands.
   bool is_compound() const { return type == "stream" || collection_type_named(type) != nullptr; }
+  bool is_code() const { return type == "script" || type == "library"; }
   size_t bytes() const;
   std::string staging_key() const { return staging_key_of(key); }
   // The commands, with `name` in the place of the key. REQUIRES: is_compound().
@@ -110,6 +111,18 @@ class PieceCutter {
 Outcome give_key(KeyPiece head, Words elements, std::optional<long long> expires_at_ms,
                  const KeySink& sink);
 KeyPiece script_piece(std::string_view script);
+KeyPiece library_piece(std::string_view code);
+
+struct CodeCount {
+  size_t scripts = 0;
+  size_t libraries = 0;
+
+  // REQUIRES: piece.is_code()
+  void add(const KeyPiece& piece) { ++(piece.type == "script" ? scripts : libraries); }
+  size_t sum() const { return scripts + libraries; }
+  // " and 1 script and 2 libraries"; empty if there are none.
+  std::string text() const;
+};
 
 // Where a command of a dump has its key.
 size_t key_position(const Words& command);

@@ -213,7 +213,7 @@ Outcome KeyWriter::run(std::vector<Write>& group, Step step) {
 // A read tells whether the server takes the key's name, and knows streams.
 std::vector<WordViews> KeyWriter::probe(Write& write) {
   const KeyPiece& piece = write.piece;
-  if (!write.error.empty() || !piece.is_first || piece.type == "script") return {};
+  if (!write.error.empty() || !piece.is_first || piece.is_code()) return {};
   return {WordViews{piece.type == "stream" ? "XLEN" : "TYPE", piece.key}};
 }
 
@@ -263,7 +263,7 @@ std::vector<WordViews> KeyWriter::rename_again(Write& write) {
 
 std::vector<WordViews> KeyWriter::remove_failed(Write& write) {
   const KeyPiece& piece = write.piece;
-  if (!piece.is_last || (!piece.is_abandoned && write.error.empty())) return {};
+  if (!piece.is_last || piece.is_code() || (!piece.is_abandoned && write.error.empty())) return {};
   std::vector<WordViews> commands;
   if (write.is_staged) commands.push_back({"DEL", keep(piece.staging_key())});
   if (mode_ == Mode::kMirror && !write.error.empty() && is_refusal(piece, write.error))

@@ -135,9 +135,7 @@ void Keyspace::note_info(Client& client, std::string_view info) {
   const auto has = [info](std::string_view name) {
     return !info_field(info, name).empty() && info_field(info, name) != "0";
   };
-  if (has("number_of_functions")) {
-    add_once(omissions_.gaps, "it lacks the functions of this Redis, which torc cannot run");
-  }
+  if (has("number_of_functions")) fetch_libraries(client);
   // Redis forgets them at each restart, so its clients can send them again.
   if (has("number_of_cached_scripts")) {
     add_once(omissions_.left_out, "the cached scripts, which a Redis does not list");
@@ -211,7 +209,29 @@ Outcome Keyspace::read_all(const KeySink& sink) {
   };
   Outcome scanned =
       scan([&](Client& client, const WordViews& keys) { return read(client, keys, found); });
-  return !scanned || server_ == Server::kRedis || strings_only_ ? scanned : read_scripts(sink);
+  if (scanned && server_ != Server::kRedis && !strings_only_) {
+    fetch_libraries(*clients_.front());
+    scanned = read_scripts(sink);
+  }
+  return scanned ? give_libraries(sink) : scanned;
+}
+
+void Keyspace::fetch_libraries(Client& client) {
+  const auto listed = only(ask_with_retries(client, {WordViews{"FUNCTION", "LIST", "WITHCODE"}}));
+  if (!listed) return add_once(omissions_.gaps, "it lacks the functions: " + listed.error());
+  for (const redisReply* const library : parts_of(**listed)) {
+    const auto fields = parts_of(*library);
+    for (size_t i = 0; i + 1 < fields.size(); i += 2) {
+      if (text_of(*fields[i]) == "library_code") libraries_.emplace(text_of(*fields[i + 1]));
+    }
+  }
+}
+
+Outcome Keyspace::give_libraries(const KeySink& sink) const {
+  for (const std::string& code : libraries_) {
+    if (Outcome given = sink(library_piece(code)); !given) return given;
+  }
+  return {};
 }
 
 Outcome Keyspace::read_scripts(const KeySink& sink) {

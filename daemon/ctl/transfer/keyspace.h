@@ -40,8 +40,10 @@ class Keyspace {
   Outcome scan(const PageVisitor& visit);
   // Some keys of the client's database, as KeyReader::read().
   Outcome read(Client& client, const WordViews& keys, const KeySink& sink);
-  // All keys, and the scripts of a daemon.
+  // All keys and libraries, and the scripts of a daemon.
   Outcome read_all(const KeySink& sink);
+  // Those that a Redis had when it was opened.
+  Outcome give_libraries(const KeySink& sink) const;
   // Those of the keys that it does not have.
   std::expected<WordViews, std::string> absent(uint32_t database, const WordViews& keys);
 
@@ -68,6 +70,7 @@ class Keyspace {
   void note_info(Client& client, std::string_view info);
   void check_lifetime_commands(Client& client);
   Outcome scan_at(Client& client, const PageVisitor& visit);
+  void fetch_libraries(Client& client);
   Outcome read_scripts(const KeySink& sink);
   // Names a master whose slots have moved; empty if there is none.
   std::expected<std::string, std::string> moved_slots();
@@ -82,7 +85,8 @@ class Keyspace {
   std::set<uint32_t> databases_;
   uint64_t estimated_keys_ = 0;
   std::set<std::string> run_ids_;
-  std::string replication_id_;  // empty unless it is a replica
+  std::string replication_id_;       // empty unless it is a replica
+  std::set<std::string> libraries_;  // their code
   Omissions omissions_;
 };
 

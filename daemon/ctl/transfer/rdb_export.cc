@@ -29,6 +29,11 @@ Outcome RdbExport::open(const std::string& name) {
 }
 
 Outcome RdbExport::add(const KeyPiece& piece) {
+  if (piece.type == "library") {
+    std::string bytes;
+    rdb::append_library(bytes, piece.commands.front().back());
+    return write(bytes);
+  }
   if (piece.is_first) value_ = {};
   if (piece.is_abandoned) return {};
   const rdb::ValueType type = *storage::type_named(piece.type);

@@ -51,10 +51,7 @@ class RdbImport {
   void take(const rdb::FileItem& item) {
     if (item.kind == rdb::FileItem::Kind::kKey) return take_key(item);
     if (item.kind == rdb::FileItem::Kind::kFunctions) {
-      given_ = sink_({.type = "script",
-                      .is_abandoned = true,
-                      .flaw = "torc cannot store the library of functions " +
-                              quoted_word(item.name.substr(0, item.name.find('\n')))});
+      given_ = sink_(library_piece(item.name));
     } else if (!is_check_) {
       print_notice("left out what the module " + item.name + " keeps beside keys");
     }

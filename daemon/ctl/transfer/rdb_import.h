@@ -1,5 +1,5 @@
 // Reads an RDB file for `torc import` as pieces. A key that torc cannot store is a piece with a
-// flaw, and so is a library of functions. Only a string or a stream is in memory as a whole.
+// flaw. Only a string or a stream is in memory as a whole.
 #pragma once
 
 #include <cstdint>
