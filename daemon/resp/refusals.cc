@@ -22,7 +22,6 @@ constexpr auto kGroups = std::to_array<Group>({
      " BGREWRITEAOF BGSAVE SAVE "},
     {"is for the internals of Redis: look at torc with INFO, SLOWLOG or `torc status`", " DEBUG "},
     {"is for modules, and torc loads none: put the logic into a script, and use EVAL", " MODULE "},
-    {"is for functions, and torc has scripts only: use EVAL", " FCALL FCALL_RO FUNCTION "},
     {"would have to move all keys of two databases at one moment: have the clients SELECT the "
      "other one",
      " SWAPDB "},
