@@ -100,7 +100,7 @@ void Batch::add_key(std::string_view name) {
 void Batch::begin_look() {
   now_ms_ = context_.expiry.now_ms();
   rounds_.terms.writes = context_.links.writes();
-  rounds_.terms.writes.push_back(0);  // never empty
+  if (rounds_.terms.writes.empty()) rounds_.terms.writes.push_back(0);
 }
 
 // ---- Ask

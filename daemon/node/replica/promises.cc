@@ -143,7 +143,7 @@ void Promises::sweep(Instant now) {
 }
 
 const Promises::Busy* Promises::find(KeyId key) const {
-  uint32_t at = slots_.empty() ? kNone : slots_[key % slot_count_].busy;
+  uint32_t at = is_idle() ? kNone : slots_[key % slot_count_].busy;
   while (at != kNone && busy_[at].key != key) at = busy_[at].next;
   return at != kNone ? &busy_[at] : nullptr;
 }

@@ -31,7 +31,7 @@ class Promises {
   // No read that has begun is steady.
   void count_all_as_written(uint64_t hlc);
 
-  // It is about to be asked for, or stored.
+  // It is about to be used.
   void prefetch(KeyId key) const {
     if (!slots_.empty()) __builtin_prefetch(&slots_[key % slot_count_]);
   }
@@ -92,7 +92,7 @@ class Promises {
     uint32_t stores = 0;
   };
   // Remembers the last key that was busy, and a bound for all before it.
-  struct Slot {
+  struct alignas(64) Slot {
     KeyId key = 0;
     uint64_t promise = 0;
     uint64_t read_at = 0;

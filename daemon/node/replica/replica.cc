@@ -58,9 +58,10 @@ void Replica::parse(std::string_view entries) {
       ++runtime_.metrics.replica_refusals;
       return;
     }
-    if (head.verb != Verb::kRead || head.time != 0 || promises_.has_holds())
+    if (head.verb != Verb::kRead || head.time != 0 || promises_.has_holds()) {
       entry.id = id_of(entry.key);
-    if (head.verb != Verb::kRead) promises_.prefetch(entry.id);
+      promises_.prefetch(entry.id);
+    }
     entries_.push_back(entry);
   }
 }

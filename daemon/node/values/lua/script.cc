@@ -147,7 +147,8 @@ class Run {
     for (int level = 1; frame.currentline <= 0 && lua_getstack(state, level, &frame) != 0; ++level)
       lua_getinfo(state, "l", &frame);
     error_ = (is_table ? "" : "ERR ") + std::string(words.substr(0, kErrorBytesMax)) +
-             " script: on " + (step_.has_function() ? kLibraryChunkName : kChunkName) + ":" + std::to_string(frame.currentline) + ".";
+             " script: on " + (step_.has_function() ? kLibraryChunkName : kChunkName) + ":" +
+             std::to_string(frame.currentline) + ".";
     return 1;
   }
 
