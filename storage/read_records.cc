@@ -23,7 +23,7 @@ void take(ReadRecords& request, ReadRecords::Item& item, std::string_view found,
   item.bytes = static_cast<uint32_t>(bytes);
   item.begin = static_cast<uint32_t>(request.records.size());
   item.kept = kept <= request.record_bytes_max ? static_cast<uint32_t>(kept) : 0;
-  request.records.append(found.data(), item.kept);
+  request.records.append(found, 0, item.kept);
 }
 
 }  // namespace

@@ -95,11 +95,14 @@ TEST_CASE("unreachable keys: all commands of a pipeline get their errors within 
 
 TEST_CASE("unreachable keys: a deadline that was handed on does not outlast the fault") {
   WriteStory story;
-  for (const auto& [passed, heard] : {std::pair(500, "UNAVAILABLE"), std::pair(1500, "OK")}) {
-    node::Request put = put_request("k", "v");
-    node::chain_of(put)->deadline = story.now() - milliseconds(passed);
-    CHECK(story.run(WriteStory::kX, put) == heard);
-  }
+  node::Request put = put_request("k", "v");
+  story.hold_all(WriteStory::kX, {WriteStory::kA, WriteStory::kB});
+  node::chain_of(put)->deadline =
+      std::get<node::ErrorReply>(*story.call(WriteStory::kX, put)).deadline;
+  story.let_pass(WriteStory::kX);
+  CHECK(story.run(WriteStory::kX, put) == "UNAVAILABLE");
+  story.run_for(seconds(1));
+  CHECK(story.run(WriteStory::kX, put) == "OK");
 }
 
 TEST_CASE("slow keys: those of a pipeline that are all slow go through together") {

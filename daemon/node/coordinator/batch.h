@@ -123,10 +123,10 @@ class Batch {
   void answer(Command& command, Outcome&& outcome);
   void answer_all();
   void fail(Command& command, const ErrorReply& error);
-  void fail(Row& row, ErrorReply error);
-  void fail(ErrorReply error);
+  void fail(Row& row, const ErrorReply& error);
+  void fail(const ErrorReply& error);
   // For an error that only some of the commands may deserve.
-  void fail_alone(ErrorReply error);
+  void fail_alone(const ErrorReply& error);
   void leave(Row& row);
   void drop_commands();
   void end();

@@ -53,18 +53,18 @@ void Batch::fail(Command& command, const ErrorReply& error) {
                        : error});
 }
 
-void Batch::fail(Row& row, ErrorReply error) {
+void Batch::fail(Row& row, const ErrorReply& error) {
   for_each_on(row, [&](uint32_t i) { fail(commands[i], error); });
   leave(row);
 }
 
-void Batch::fail(ErrorReply error) {
+void Batch::fail(const ErrorReply& error) {
   for (Command& command : commands) fail(command, error);
   drop_commands();
 }
 
-void Batch::fail_alone(ErrorReply error) {
-  commands.size() == 1 || past.is_bound() ? fail(std::move(error)) : split();
+void Batch::fail_alone(const ErrorReply& error) {
+  commands.size() == 1 || past.is_bound() ? fail(error) : split();
 }
 
 void Batch::leave(Row& row) {
@@ -108,8 +108,8 @@ void Batch::move_on(std::span<Command> leaving, Mode next_mode, Past next_past) 
     if (!is_transaction_ || next_mode != mode)
       command.deadline = std::max(command.deadline + more_time_, extended_until());
     command.has_joined = false;
-    going.push_back(std::move(command));
-    command.is_answered = true;
+    const bool was_answered = std::exchange(command.is_answered, true);  // here
+    going.emplace_back(std::move(command)).is_answered = was_answered;
   }
   if (!going.empty()) coordinator_.enter(std::move(going), next_mode, std::move(next_past), this);
 }
