@@ -252,7 +252,8 @@ bool Batch::judge_run() {
       row.needed_room = has_permit || !runtime_.is_large(key.record.size()) ? 0 : key.record.size();
       if (mode != Mode::kRead && rounds_.is_outdated(row)) {
         forget(row);
-      } else if ((key.lacks_value && !key.base.is_whole()) || row.needed_room > row.room) {
+      } else if ((key.lacks_value && !key.base.is_whole()) ||
+                 !rounds_.has_room_for(row, row.needed_room)) {
         if (row.granted != nullptr) *row.granted = std::move(key.base);
         rounds_.reopen(row);
       } else {
