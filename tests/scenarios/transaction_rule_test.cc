@@ -2,7 +2,9 @@
 // story, as in write_rule_test.cc.
 #include <doctest/doctest.h>
 
+#include <set>
 #include <string>
+#include <utility>
 
 #include "storage/placed_keys.h"
 #include "tests/scenarios/write_story.h"
@@ -137,6 +139,26 @@ TEST_CASE("page rules: the checkpoint of a root that loses would overwrite that 
   };
   check_needed(Rule::kCheckpointAgreed, {"12, x", "12, UNAVAILABLE"}, tell,
                ClusterOptions().promise_slots, std::chrono::hours(1), kSmallBytesMax);
+}
+
+TEST_CASE("pages: a write whose root grows beyond a small record stores each page once") {
+  WriteStory story;
+  std::set<std::pair<std::string, node::RoundId>> rounds;
+  std::set<std::string> pages;
+  story.hold_if(kX, [&](size_t, const Entry& entry) {
+    if (!storage::is_page_key(entry.key) || !carries_record(entry.head.verb)) return false;
+    const std::string page = std::string(entry.key) + std::string(entry.record);
+    pages.insert(page);
+    rounds.emplace(page, node::RoundId{entry.head.round});
+    return false;
+  });
+  for (int i = 0; i < 10; ++i) {
+    story.run(kX, push_many("x"));
+    story.run(kX, push_many("y"));
+    story.run_for(seconds(1));
+  }
+  CHECK(pages.size() > 10);
+  CHECK(rounds.size() == pages.size());
 }
 
 TEST_CASE("page rules: a root that came late would find its pages swept") {
