@@ -252,7 +252,9 @@ bool Batch::look_up_sent(const Row& row, const storage::RecordView& base) {
     // pipeline without these.
     const bool is_passed = found == past.sent.end() && base.version.hlc >= past.hold &&
                            base.version != storage::Version{past.hold, context_.cluster.self};
-    if (is_passed || !row.round.majority().of_old().is_met_by(holders))
+    // Holders that have all restarted let reads pass, and these leave no trace.
+    const bool is_lost = (holders & row.round.answered & ~row.heard.restarted) == 0;
+    if (is_passed || is_lost || !row.round.majority().of_old().is_met_by(holders))
       return end_with(passed_pipeline_error());
   }
   if (past.sent.empty()) return true;
