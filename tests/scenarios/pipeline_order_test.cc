@@ -94,13 +94,17 @@ TEST_CASE("pipeline order: an owner that restarts would show a later command fir
 }
 
 TEST_CASE("pipeline order: a command does not run again once all its holders have restarted") {
-  OrderStory story;
-  story.begin_pipeline();
-  story.restart(kA);
-  story.restart(kB);
-  CHECK(story.look_without(WriteStory::kZ) == "[2], []");
-  CHECK(story.finish_pipeline() == "(error), [1]");
-  CHECK(story.check().empty());
+  for (const int pause_ms : {0, 1000, 3000}) {
+    CAPTURE(pause_ms);
+    OrderStory story;
+    story.begin_pipeline();
+    story.restart(kA);
+    story.restart(kB);
+    story.run_for(milliseconds(pause_ms));
+    CHECK(story.look_without(WriteStory::kZ) == "[2], []");
+    CHECK(story.finish_pipeline() == "(error), [1]");
+    CHECK(story.check().empty());
+  }
 }
 
 TEST_CASE(
