@@ -36,8 +36,8 @@ struct CommandCount {
 
 // A command's number is its position in commands(), plus 1. 0 stands for all that torc does not
 // have.
-using CommandNumber = uint8_t;
-constexpr size_t kCommandNumbers = 256;
+using CommandNumber = uint16_t;
+constexpr size_t kCommandNumbers = 320;
 using CommandCounts = std::array<CommandCount, kCommandNumbers>;
 
 // Reads and writes are the commands on keys or on the keyspace, scripts and PUBLISH. A transaction
