@@ -22,6 +22,9 @@ constexpr bool is_collection(ValueType type) {
   return type != ValueType::kString && type != ValueType::kCausal;
 }
 
+// All that a weak write stores as its log.
+constexpr std::string_view kWeakLog = "w";
+
 // The bytes it was parsed from must outlive it.
 struct RecordView {
   Version version = {};         // zero: the key is absent

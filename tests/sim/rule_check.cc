@@ -21,7 +21,9 @@ constexpr std::array<const char*, node::kRules> kRuleNames = {
     "end-is-written", "renew-in-time", "weak-apart", "hold-all", "reads-wait",
     "doubt-restarted", "check-unchanged", "retry-under-hold", "steady-reads",
     "prefer-bytes", "validate-written", "validate-read", "wait-for-decision", "abort-is-written",
-    "keep-decision", "read-twice", "pages-first", "checkpoint-agreed", "fence-generation",
+    "keep-decision", "read-twice", "intend-read", "recover-by-intents", "fence-each",
+    "abort-is-decided", "prove-commit", "keep-proof", "decide-then-resolve", "decide-under-weak",
+    "decide-after-flush", "pages-first", "checkpoint-agreed", "fence-generation",
     "flush-is-held", "unknown-after-flush"};
 // clang-format on
 constexpr size_t kNodes = 4;

@@ -21,12 +21,15 @@ TEST_CASE("intent: it resolves to either state, which then wins under the same b
       {.version = kBallot, .tombstone = true, .log = "another"},
       {.version = kBallot, .value = "list", .expiry_ms = 5, .type = ValueType::kList}};
   const std::string decision = decision_key(3, kBallot);
+  Proofs proofs;
   for (const RecordView& before : states) {
     for (const RecordView& after : states) {
-      const std::string encoded = encode_intent(before, after, decision);
+      const std::string encoded = encode_intent(&before, after, decision, proofs);
       const auto intent = RecordView::parse(encoded);
       REQUIRE(intent);
       CHECK(decision_key_of(*intent) == decision);
+      CHECK(proofs_of(*intent) == proofs);
+      CHECK_FALSE(changes_nothing(*intent));
       CHECK(intent->expires_at() == 0);
       CHECK_FALSE(is_garbage(*intent, {UINT64_MAX, UINT64_MAX}));
       for (const bool is_committed : {true, false}) {
@@ -40,6 +43,24 @@ TEST_CASE("intent: it resolves to either state, which then wins under the same b
         CHECK(joined == encode(record));
       }
     }
+    proofs.push_back(decision_key(static_cast<uint32_t>(proofs.size()), kBallot));
+  }
+}
+
+TEST_CASE("intent: one that changes nothing, or a record with proofs, resolves to itself") {
+  const RecordView state{.version = {9, {}}, .value = "value", .expiry_ms = 5, .log = "log"};
+  const std::string decision = decision_key(3, kBallot);
+  const Proofs proofs{decision_key(4, kBallot)};
+  for (const bool is_intent : {true, false}) {
+    const std::string encoded = is_intent ? encode_intent(nullptr, state, decision, proofs)
+                                          : encode_with_proofs(state, proofs);
+    const RecordView locked = *RecordView::parse(encoded);
+    CHECK(decision_key_of(locked) == (is_intent ? decision : ""));
+    CHECK(proofs_of(locked) == proofs);
+    CHECK(changes_nothing(locked));
+    std::string bytes;
+    CHECK(resolved("k", locked, std::nullopt, bytes) == state);
+    CHECK(resolved("k", locked, "", bytes) == state);
   }
 }
 

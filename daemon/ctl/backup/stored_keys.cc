@@ -1,12 +1,15 @@
 #include "daemon/ctl/backup/stored_keys.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "storage/causal.h"
 #include "storage/collection.h"
+#include "storage/decision.h"
 #include "storage/intent.h"
 #include "storage/placed_keys.h"
+#include "storage/reconcile.h"
 
 namespace torc::ctl {
 
@@ -18,9 +21,11 @@ StoredKeys::Outcome StoredKeys::add(std::string_view key, const storage::RecordV
     return {};
   }
   if (!record.lock.empty()) {
+    proofs_.insert_range(storage::proofs_of(record));
     intents_.emplace(key, Intent{storage::encode(record), partition});
     return {};
   }
+  if (record.log == storage::kWeakLog) weak_partitions_.insert(partition);
   if (!record.is_live(0)) return {};
   if (!record.has_siblings()) return visit(key, record, partition);
   auto causal = storage::CausalValue::parse(record.causal);
@@ -33,7 +38,31 @@ StoredKeys::Outcome StoredKeys::add(std::string_view key, const storage::RecordV
   return visitor_(found);
 }
 
+bool StoredKeys::has_intent(const std::string& key, const std::string& decision) const {
+  const auto found = intents_.find(key);
+  std::string newest = found != intents_.end() ? found->second.encoded : "";
+  for (const uint32_t partition : weak_partitions_) {
+    for (const RecordLookup& lookup : newest.empty() ? stores_ : stores_.first(0)) {
+      const std::string encoded = lookup(storage::data_key(partition, key));
+      const auto record = storage::RecordView::parse(encoded);
+      if (record && record->log != storage::kWeakLog)
+        std::ignore = storage::join_into(newest, encoded);
+    }
+  }
+  const auto record = storage::RecordView::parse(newest);
+  return record && !record->lock.empty() &&
+         (storage::decision_key_of(*record) == decision ||
+          std::ranges::contains(storage::proofs_of(*record), decision));
+}
+
 StoredKeys::Outcome StoredKeys::finish() {
+  std::erase_if(decisions_, [this](const auto& one) {
+    const auto& [name, value] = one;
+    return storage::is_undecided(name, value) && !proofs_.contains(name) &&
+           !std::ranges::all_of(storage::keys_of_decision(value), [&](std::string_view key) {
+             return has_intent(std::string(key), name);
+           });
+  });
   for (const auto& [key, kept] : intents_) {
     const storage::RecordView intent = *storage::RecordView::parse(kept.encoded);
     const auto found = decisions_.find(storage::decision_key_of(intent));

@@ -1,11 +1,12 @@
 // StoredKeys: turns the records of a store into the keys of clients. A key that holds an intent
 // comes at the end, when all decisions were seen: with its new value if that has committed, else
-// with the old one.
+// with the old one. An undecided transaction is judged as recovery would.
 #pragma once
 
 #include <cstdint>
 #include <expected>
 #include <map>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -33,6 +34,7 @@ class StoredKeys {
     uint32_t partition;
   };
 
+  bool has_intent(const std::string& key, const std::string& decision) const;
   Outcome visit(std::string_view key, const storage::RecordView& record, uint32_t partition);
 
   const uint64_t lead_ms_;
@@ -40,6 +42,8 @@ class StoredKeys {
   const std::span<const RecordLookup> stores_;
   std::map<std::string, Intent> intents_;         // by key
   std::map<std::string, std::string> decisions_;  // their values, by key
+  std::set<std::string> proofs_;
+  std::set<uint32_t> weak_partitions_;  // with a weak write, which may hide an intent
 };
 
 }  // namespace torc::ctl

@@ -9,7 +9,9 @@
 #include <string>
 #include <string_view>
 
+#include "daemon/node/base/cluster_view.h"
 #include "daemon/node/base/request.h"
+#include "daemon/node/base/rules.h"
 #include "storage/placed_keys.h"
 #include "storage/request.h"
 
@@ -31,7 +33,9 @@ enum class Verb : uint8_t {
   kAsk,      // for a promise, and what is stored
   kRenew,    // the lock of a promise; not answered
   kRelease,  // likewise
+  kNotice,   // releases: the intent of this ballot has committed; not answered
   kCheck,    // releases, and is refused if a store would be
+  kIsReplaced,  // is refused unless there was a notice of a later intent
   kStore,    // obeys the promise
   kIntend,   // the same, and keeps the lock for another lease
   kSettle,   // obeys the promise, and changes nothing, so it may use the disk's reserve
@@ -48,7 +52,7 @@ constexpr bool carries_record(Verb verb) {
 struct RequestHead {
   RoundId round = 0;
   // kRead: a count of the owner's writes, after which the key is to be steady; 0: none.
-  // kAsk, kRenew, kRelease, kCheck: the ballot (HLC).
+  // Any other without a record: the ballot (HLC).
   // kStore, kIntend, kSettle: it builds on a value that expires then, and is refused if that is
   // past for ever here; 0: never. kRepair: the record was read from replicas that were all closed
   // up to here (purge_fence.h).
@@ -84,9 +88,20 @@ struct ReplyHead {
   uint8_t existed = 0;  // of a weak deletion: the key had a value
   // Of a read: the key may have been written since its count. Of an ask: a lapsed hold is on it.
   uint8_t is_unsteady = 0;
+  uint8_t is_noticed = 0;  // the record is an intent that has committed
 };
 
 #pragma pack(pop)
+
+// The last flush that the sender of this entry must know. Recovery aborts a transaction whose
+// intents were flushed, even one that was acknowledged; so a decision is told only behind them all.
+inline uint64_t flush_for(const ClusterView& view, const RequestHead& head, std::string_view key,
+                          RuleSet rules) {
+  if (head.passes_flush != 0 || view.last_flush() == 0) return 0;
+  return storage::is_decision_key(key) && rules.keeps(Rule::kDecideAfterFlush)
+             ? view.last_flush()
+             : view.last_flush_of(key);
+}
 
 template <typename Head>
 void append_entry(std::string& entries, const Head& head, std::string_view first,

@@ -17,7 +17,7 @@ namespace torc::node {
 // Daemons talk only to those of the same number. It rises with every change that a daemon of the
 // last release would misread: a new message, kind of record or step. Releases up to 9ff24ce6
 // send 1.
-constexpr uint32_t kProtocolVersion = 10;
+constexpr uint32_t kProtocolVersion = 11;
 constexpr size_t kFrameHeaderBytes = 28;
 // Enough for the largest record and key.
 constexpr size_t kFrameBytesMax = 33 * 1024 * 1024;

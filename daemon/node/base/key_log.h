@@ -13,8 +13,7 @@
 
 namespace torc::node {
 
-// All that a weak write stores as its log.
-constexpr std::string_view kWeakLog = "w";
+using storage::kWeakLog;
 
 struct KeyLog {
   uint64_t base = 0;       // the last blind write

@@ -6,8 +6,7 @@
 #include <utility>
 
 #include "daemon/node/coordinator/coordinator.h"
-#include "storage/collection.h"
-#include "storage/intent.h"
+#include "storage/placed_keys.h"
 
 namespace torc::node {
 
@@ -42,8 +41,11 @@ Task<> Batch::go() {
   while (!commands.empty()) {
     co_await ask();
     if (commands.empty()) break;
-    if (!co_await run()) continue;
-    co_await (locks_keys() ? commit() : store());
+    if (!undecided_.empty()) {
+      co_await await_decisions();
+    } else if (look() != nullptr || co_await run()) {
+      co_await (locks_keys() ? commit() : store());
+    }
   }
   end();
 }
@@ -75,7 +77,7 @@ void Batch::set_terms() {
     // A blind write needs no record, and any other SET or DEL only its head.
     const bool is_blind = command.is_blind() && (past.sent.empty() || mode == Mode::kWeak);
     row.wanted = std::max(row.wanted, is_blind || mode == Mode::kWeak       ? Wanted::kIfTyped
-                                      : command.as<PutRequest>() != nullptr ? Wanted::kHead
+                                      : command.as<PutRequest>() != nullptr || look() != nullptr ? Wanted::kHead
                                                                             : Wanted::kWhole);
     row.may_retry |= !command.is_blind();
     if (const auto* const get = command.as<GetRequest>(); get != nullptr && mode == Mode::kRead) {
@@ -175,8 +177,12 @@ Task<bool> Batch::run() {
   run_.rules = runtime_.config.rules;
   run_.limits = runtime_.config.tree;
   if (is_transaction_) run_.take_one_time(context_.expiry.now_ms());
-  if (locks_keys() && !rows_.empty())
+  if (locks_keys() && !rows_.empty()) {
     run_.decision = storage::decision_key(rows_.front().round.partition(), rows_.front().ballot);
+    // The list of its keys may be refused by a floor at each try.
+    run_.may_commit_at_once =
+        past.tries < 2 && !exceeds_majority(commands.front().level(), *context_.cluster.view);
+  }
 
   // Commands that have happened only need their record to stay.
   const auto due = std::span<const Command>(commands).first(happened_ ? 0 : commands.size());
@@ -365,127 +371,6 @@ void Batch::answer_row(Row& row) {
   if (is_heal()) return end_heal(row, row.round.failed);
   for_each_on(row, [&](uint32_t i) { answer(commands[i], std::move(run_.outcomes[i])); });
   leave(row);
-}
-
-// ---- The store of transactions
-
-Task<> Batch::commit() {
-  stage_ = Stage::kIntending;
-  cut(run_.outcomes.size());
-  const bool has_intents = std::ranges::any_of(run_.keys, &KeyRun::is_intent);
-  const auto check = [this](Row& row) {
-    rounds_.store(row, {.time = row.ballot.hlc, .verb = Verb::kCheck});
-  };
-  const auto intend = [&](Row& row) {
-    KeyRun& key = key_of(row);
-    key.base = {};
-    if (commands.empty()) return;
-    if (key.is_intent) {
-      rounds_.store(row,
-                    {.time = key.alive_until,
-                     .lease_ms = lease_ms_of(rounds_.terms.lease),
-                     .verb = Verb::kIntend},
-                    std::move(key.record));
-    } else if (!key.record.empty()) {
-      rounds_.store(row, {.time = key.alive_until, .verb = Verb::kSettle}, std::move(key.record));
-    } else if (!has_intents) {
-      check(row);  // then the moment is that of the last ask
-    }
-  };
-  const auto validate = [&](Row& row) {
-    if (!commands.empty() && !key_of(row).is_intent && runtime_.keeps(Rule::kValidateRead))
-      check(row);
-  };
-  const auto judge = [this](Row& row, News news) {
-    const bool may_fail =
-        row.store.verb == Verb::kIntend && !runtime_.keeps(Rule::kValidateWritten);
-    if (news == News::kEnough || (news == News::kRefused && may_fail)) return rounds_.close(row);
-    if (news == News::kRefused)
-      return try_again(std::chrono::microseconds(1 + runtime_.env.random() % 2000));
-    fail_alone(as_refusal(*row.error));
-  };
-  co_await rounds_.each(intend, judge);
-  if (has_intents) co_await rounds_.each(validate, judge);
-  if (has_intents && !drop_overdue() && !commands.empty()) co_await decide();
-  if (!has_intents) answer_all();
-  if (has_intents && stage_ != Stage::kDeciding) co_await resolve();
-}
-
-// It stays in kDeciding if nobody can tell what the decision is.
-Task<> Batch::decide() {
-  assert(stage_ == Stage::kIntending && !commands.empty());
-  stage_ = Stage::kDeciding;
-  // For whoever has to finish it (repair/sweeper.h).
-  storage::CollectionWriter writer;
-  for (const KeyRun& key : run_.keys) {
-    if (key.is_intent) writer.add(key.name);
-  }
-  const std::string written = writer.take();
-  // Whoever aborts it takes a higher ballot, so this one is the first, and needs no promise.
-  const storage::Version ballot = rows_.front().ballot;
-  Rounds rounds(context_);
-  rounds.rows.emplace_back(context_.links, run_.decision);
-  bool is_aborted = false;
-  const auto begin = [&](Row& row) {
-    rounds.store(row, {.verb = Verb::kStore}, storage::encode({.version = ballot}) + written);
-  };
-  co_await rounds.each(begin, [&](Row& row, News news) {
-    // By an abort, or only by a floor.
-    if (news == News::kRefused) {
-      return rounds.park(
-          row, {.request = PutRequest{row.key, written, false, {}, {}, {}}, .commits = ballot.hlc},
-          [&](Reply& reply) { is_aborted = std::get<PutReply>(reply).existed; });
-    }
-    rounds.close(row);
-    if (news == News::kFailed)
-      return fail(row.error->code == ErrorReply::kDiskFull ? *row.error : undecided_error());
-    has_committed_ = !is_aborted;
-    stage_ = Stage::kIntending;
-    if (is_aborted) try_again();
-  });
-  if (has_committed_ && !runtime_.keeps(Rule::kKeepDecision))
-    context_.run(deletion(run_.decision), [](Reply&) {});
-}
-
-// Under the same ballot, which ends the locks.
-Task<> Batch::resolve() {
-  constexpr Duration kPatience = 2 * kLeaseMax;
-  assert(has_committed_ || commands.empty());
-  stage_ = Stage::kResolving;
-  const CoordinatorContext::Decision decision =
-      has_committed_ ? std::optional<std::string>("") : std::nullopt;
-  if (has_committed_) rounds_.terms.level = commands.front().level();
-  const bool is_strict = exceeds_majority(rounds_.terms.level, *context_.cluster.view);
-  if (!is_strict) rounds_.terms.level = {};
-  bool is_resolved = true;
-  const auto begin = [&](Row& row) {
-    resolving_until_ = now() + kPatience;
-    if (row.store.verb == Verb::kIntend) {
-      std::string unused;
-      storage::RecordView record =
-          storage::resolved(row.key, *storage::RecordView::parse(row.record), decision, unused);
-      record.version = row.ballot;
-      rounds_.store(row, {.verb = Verb::kSettle}, storage::encode(record));
-    } else {
-      rounds_.release(row);
-    }
-    // Whatever the clients send next waits for the locks, and finds the new values.
-    if (&row == &rows_.back() && !is_strict) answer_all();
-  };
-  co_await rounds_.each(begin, [&](Row& row, News news) {
-    is_resolved &= news != News::kFailed;
-    if (news == News::kEnough && has_committed_ && key_of(row).needs_checkpoint)
-      context_.run(rewrite(row.key), [](Reply&) {});
-    rounds_.release(row);
-    if (news != News::kRefused) return;
-    // Its epoch is over. Or another ballot has passed the lock, and may have given up since.
-    context_.note(run_.decision, decision);
-    Command command = rewrite(row.key);
-    command.set_level(rounds_.terms.level);
-    rounds_.park(row, std::move(command));
-  });
-  is_resolved ? answer_all() : fail(unresolved_error());
-  if (is_resolved && has_committed_) context_.run(deletion(run_.decision), [](Reply&) {});
 }
 
 }  // namespace torc::node

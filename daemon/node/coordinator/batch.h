@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <list>
+#include <map>
 #include <memory>
 #include <span>
 #include <string>
@@ -61,6 +62,7 @@ class Batch {
 
   bool is_transaction() const { return is_transaction_; }
   bool is_heal() const { return heal_ != nullptr; }
+  const LookRequest* look() const { return commands.front().as<LookRequest>(); }
   bool has_begun() const { return stage_ != Stage::kWaiting; }
 
   // ---- Of the Coordinator, until it begins
@@ -80,7 +82,8 @@ class Batch {
     kRunning,
     kStoring,    // records, each of which counts for its commands
     kIntending,  // intents, which count for nothing yet
-    kDeciding,
+    kStaging,  // intents, which are a commit once all are stored
+    kDeciding,  // nobody here knows the outcome
     kResolving,
     kEnded,
   };
@@ -100,16 +103,32 @@ class Batch {
   Task<> store();
   void on_stored(Row& row, News news);
   void answer_row(Row& row);
+
+  // ---- The store of transactions (batch_commit.cc)
   Task<> commit();
-  Task<> decide();
-  Task<> resolve();
+  void intend(Row& row);
+  Task<> commit_at_once();
+  // Not all intents may be stored. Without an error, it can try again.
+  void stop_staging(std::optional<ErrorReply> error);
+  Task<> commit_in_turn();
+  std::string intended_keys() const;
+  // False: nobody can tell what the decision is.
+  Task<bool> decide(bool commits);
+  Task<> finish();
+  Task<bool> resolve();
+  Task<bool> resolve_passed();
+  Task<> delete_decision();
+  Task<> next_tick();
 
   // ---- What the owners' records say (batch_records.cc)
   void judge_read(Row& row);
   Task<> heal();
   void end_heal(Row& row, ReplicaSet failed);
   void judge_promise(Row& row);
-  void pass_intent(Row& row, const Copy& intent);
+  void judge_look(Row& row, Copy& base);
+  // False: some decisions must be stored first.
+  bool take_proofs(Row& row, const storage::RecordView& locked, bool can_keep);
+  Task<> await_decisions();
   bool look_up_sent(const Row& row, const storage::RecordView& base);
   void take_time(const Row& row);
   void grant(Row& row, Copy& base);
@@ -183,11 +202,17 @@ class Batch {
   bool has_gathered_ = false;
   Instant extended_until_{};  // the deadline, by executions
 
+  std::map<std::string, bool> undecided_;  // their keys, and whether they are known to commit
+  size_t undecided_row_ = 0;  // the last one that has met one
+  bool has_recovered_ = false;
+
   // Of transactions:
   size_t busy_ = SIZE_MAX;  // the first row that another has locked
   uint32_t looks_ = 0;
   bool has_changed_ = false;  // a key, during this look
   bool has_committed_ = false;
+  bool has_noticed_ = false;
+  std::unique_ptr<ErrorReply> staging_error_;
   size_t read_bytes_ = 0;
   size_t needed_bytes_ = 0;  // of these
   Duration more_time_{};     // for many keys, or large ones

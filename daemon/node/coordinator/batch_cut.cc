@@ -214,6 +214,10 @@ void Batch::on_wake() {
     }
     std::erase_if(commands, std::mem_fn(&Command::is_answered));
     commands.empty() ? drop_commands() : wait();
+  } else if (stage == Stage::kStaging) {
+    const Command& first = *std::ranges::min_element(commands, {}, &Command::deadline);
+    if (now() >= deadline_of(first)) stop_staging(overdue_error(first));
+    rounds_.wake_at(deadline_of(first));
   } else if (!drop_overdue() && stage <= Stage::kRunning) {
     look_at_late_keys();
   }
@@ -230,7 +234,7 @@ void Batch::on_wake() {
 }
 
 Task<> Batch::abort() {
-  co_await resolve();
+  co_await finish();
   end();
 }
 

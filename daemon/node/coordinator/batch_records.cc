@@ -14,10 +14,15 @@ namespace torc::node {
 namespace {
 
 // Whether its holders would know of a pipeline that holds the key.
-bool rules_out_hold(const Row& row, const Copy& copy) {
+bool rules_out_hold(const Row& row, ReplicaSet holders) {
   // If all owners have it, those that have lost a hold refuse its store, and are a majority.
-  return (copy.holders & row.heard.restarted) == 0 || copy.holders == row.round.all() ||
-         row.round.majority().is_met_by(copy.holders & ~row.heard.restarted);
+  return (holders & row.heard.restarted) == 0 || holders == row.round.all() ||
+         row.round.majority().is_met_by(holders & ~row.heard.restarted);
+}
+
+// Then a majority has stored it, whatever the others have sent.
+bool is_noticed(const Row& row, const storage::RecordView& record) {
+  return row.heard.noticed == record.version.hlc && !record.lock.empty() && !record.version.node.value;
 }
 
 // As in KeyRun.
@@ -56,8 +61,13 @@ void Batch::judge_read(Row& row) {
   Copy* held = is_weak || rounds_.terms.level.kind != Level::kQuorum
                    ? &row.copies.newest(round.compared(), runtime_.keeps(Rule::kPreferBytes))
                    : row.copies.held_by(majority);
-  if (held == nullptr ||
-      (!is_weak && !(majority.is_met_by(held->holders) && rules_out_hold(row, *held)))) {
+  ReplicaSet holders = held != nullptr ? held->holders : 0;
+  if (row.heard.noticed != 0 && !majority.is_met_by(holders)) {
+    held = &row.copies.newest(round.compared(), runtime_.keeps(Rule::kPreferBytes));
+    // An owner without a record may have purged its deletion.
+    holders = is_noticed(row, held->view()) ? round.answered & ~row.copies.absent() : 0;
+  }
+  if (!is_weak && !(majority.is_met_by(holders) && rules_out_hold(row, holders))) {
     if (!rounds_.hears_others(row)) go_on_with_ballot();
     return;
   }
@@ -69,10 +79,17 @@ void Batch::judge_read(Row& row) {
                      (row.payer != Row::Payer::kClient ||
                       held->bytes <= commands[rounds_.index_of(row)].as<GetRequest>()->bytes_max);
   if (!storage::is_bare_value(held->record)) {
-    if (!held->view().lock.empty()) {
-      if (!is_weak && runtime_.keeps(Rule::kWaitForDecision)) return go_on_with_ballot();
+    if (const storage::RecordView locked = held->view(); !locked.lock.empty()) {
+      const bool changes = !storage::changes_nothing(locked);
+      const bool has_committed = is_noticed(row, locked);
+      if (changes && !has_committed && !is_weak && runtime_.keeps(Rule::kWaitForDecision))
+        return go_on_with_ballot();
       if (!held->is_whole()) return rounds_.fetch(row, *held);
-      held = &before.emplace(resolved_copy(row.key, *held, std::nullopt));
+      // It may have committed long after it was stored, so its value is not steady.
+      holders = changes ? 0 : held->holders;
+      held = &before.emplace(
+          resolved_copy(row.key, *held, has_committed ? std::optional("") : std::nullopt));
+      held->holders = holders;
     }
     const storage::RecordView record = held->view();
     const uint64_t expires_at = record.expires_at();
@@ -163,7 +180,8 @@ void Batch::judge_promise(Row& row) {
   take_time(row);
   KeyRun& key = key_of(row);
   key.is_blind = row.wanted == storage::Wanted::kIfTyped;
-  key.must_store = key.is_agreed = false;
+  key.must_store = key.is_agreed = key.had_lock = false;
+  key.proofs.clear();
   row.granted = nullptr;
   if (Copy none; key.is_blind) return grant(row, none);
   assert(row.ballot && row.round.majority().is_met_by(row.round.answered));
@@ -182,46 +200,104 @@ void Batch::judge_promise(Row& row) {
     return rounds_.fail(row, {ErrorReply::kUnavailable,
                               "the key was written by a clock that is far ahead of this one"});
   }
-  const bool is_intent = !record.lock.empty();
-  if (is_intent && rounds_.terms.holds) return on_asked(row, News::kBusy);
-  if (!base.is_whole() && (is_intent || is_transaction_ || key.lacks_value))
-    return rounds_.fetch(row, base);
-  if (!rounds_.has_room_for(row, row.needed_room)) return;
-  if (is_intent) return pass_intent(row, base);
-  if (!look_up_sent(row, record)) return;
-  key.is_agreed = rounds_.is_enough(row, base.holders);
-  // Else another record, or an earlier store of these commands, could yet win.
-  const bool is_final = key.is_agreed && rules_out_hold(row, base) &&
-                        (row.heard.unsteady == 0 || !runtime_.keeps(Rule::kReadsWait)) &&
-                        (past.sent.empty() || record.version.hlc >= past.sent.back().ballot);
-  key.must_store = !is_final && runtime_.keeps(Rule::kStoreUnlessAgreed);
-  row.granted = &base;
-  grant(row, base);
-}
-
-// This batch has the key's lock, so the transaction has lost it. One that has not committed by now
-// is aborted, by a fence on its decision.
-void Batch::pass_intent(Row& row, const Copy& intent) {
-  const std::string name = storage::decision_key_of(intent.view());
-  if (const auto known = context_.decisions.find(name); known != context_.decisions.end()) {
-    Copy base = resolved_copy(row.key, intent, known->second);
-    key_of(row).must_store = true;
-    if (look_up_sent(row, base.view())) grant(row, base);
+  // An owner that lacks an intent takes a weak write, which then hides it.
+  Copy* const hidden = record.log == kWeakLog && runtime_.keeps(Rule::kDecideUnderWeak)
+                           ? row.copies.locked_under_weak()
+                           : nullptr;
+  if (look() != nullptr) {
+    if (hidden == nullptr || !rounds_.hears_others(row))
+      judge_look(row, hidden != nullptr ? *hidden : base);
     return;
   }
-  // Its commit needs no promise.
-  if (storage::is_decision_key(name)) runtime_.observe(storage::ballot_of_decision(name).hlc);
-  rounds_.keep_locks();
-  // A decision that was deleted looks like an abort. But then its intents are resolved under a
-  // ballot above that of any batch that still sees one, and such a batch answers only after a
-  // store.
-  using enum Command::Rewrite;
-  rounds_.park(row, rewrite(name, runtime_.keeps(Rule::kAbortIsWritten) ? kFence : kUnlessAgreed),
-               [this, name](Reply& reply) {
-                 const auto& read = std::get<GetReply>(reply);
-                 const std::string text(storage::is_old_decision_key(name) ? read.value() : "");
-                 context_.note(name, read.found ? std::optional(text) : std::nullopt);
-               });
+  key.had_lock = !record.lock.empty();
+  if (hidden != nullptr ? !take_proofs(row, hidden->view(), false)
+                        : key.had_lock && !take_proofs(row, record, true)) {
+    if (!rounds_.terms.holds) return rounds_.close(row);
+    undecided_.clear();
+    return on_asked(row, News::kBusy);
+  }
+  if (!base.is_whole() && (key.had_lock || is_transaction_ || key.lacks_value))
+    return rounds_.fetch(row, base);
+  if (!rounds_.has_room_for(row, row.needed_room)) return;
+
+  const bool has_notice = is_noticed(row, record);
+  std::optional<Copy> unlocked;
+  if (key.had_lock) {
+    const std::string name = has_notice ? "" : storage::decision_key_of(record);
+    unlocked = resolved_copy(row.key, base, name.empty() ? "" : context_.decisions.at(name));
+    key.must_store = !name.empty();
+  }
+  if (!look_up_sent(row, unlocked ? unlocked->view() : record)) return;
+  const ReplicaSet holders = has_notice && !is_heal() ? row.round.answered : base.holders;
+  key.is_agreed = !key.must_store && rounds_.is_enough(row, holders);
+  // Else another record, or an earlier store of these commands, could yet win.
+  const bool is_final = key.is_agreed && rules_out_hold(row, holders) &&
+                        (row.heard.unsteady == 0 || !runtime_.keeps(Rule::kReadsWait)) &&
+                        (past.sent.empty() || record.version.hlc >= past.sent.back().ballot);
+  key.must_store |= !is_final && runtime_.keeps(Rule::kStoreUnlessAgreed);
+  row.granted = unlocked ? nullptr : &base;
+  grant(row, unlocked ? *unlocked : base);
+}
+
+// ---- Records with a lock
+
+// This batch has the key's lock. So a transaction of which it has no notice has lost it.
+bool Batch::take_proofs(Row& row, const storage::RecordView& locked, bool can_keep) {
+  constexpr size_t kProofsMax = 64;
+  const auto is_stored = [this](const std::string& name) {
+    return context_.decisions.contains(name);
+  };
+  storage::Proofs& proofs = key_of(row).proofs;
+  if (runtime_.keeps(Rule::kKeepProof)) proofs = storage::proofs_of(locked);
+  std::string name = storage::decision_key_of(locked);
+  const bool is_open = !name.empty() && !is_noticed(row, locked) && !is_stored(name);
+  if (is_open) {
+    undecided_.emplace(std::move(name), false);
+  } else if (!name.empty() && runtime_.keeps(Rule::kProveCommit)) {
+    proofs.push_back(std::move(name));
+  }
+  std::erase_if(proofs, is_stored);
+  // Only once, since a busy key has new ones by then; but their coordinators see to these.
+  const auto rewrites = [](const Command& one) { return one.rewrite != Command::Rewrite::kNone; };
+  can_keep &= proofs.size() <= kProofsMax &&
+              (has_recovered_ || is_transaction_ || std::ranges::none_of(commands, rewrites));
+  if (!is_open && (can_keep || proofs.empty())) return true;
+  for (const std::string& proof : can_keep ? storage::Proofs() : proofs) undecided_[proof] = true;
+  undecided_row_ = rounds_.index_of(row);
+  return false;
+}
+
+// Without locks, and then it asks anew.
+Task<> Batch::await_decisions() {
+  has_recovered_ = true;
+  for (Row& row : rows_) forget(row);
+  const auto undecided = std::exchange(undecided_, {});
+  const InnerRequests::Then then = rounds_.park(rows_[undecided_row_], undecided.size());
+  for (const auto& [name, has_committed] : undecided)
+    coordinator_.recovery().decide(name, has_committed, then);
+  const auto judge = [this](Row& row, News news) {
+    news == News::kEnough ? rounds_.close(row) : on_asked(row, news);
+  };
+  co_await rounds_.each([](Row&) {}, judge, rows_.size());
+}
+
+// The promise keeps out an intent that is not there. One that a minority has is stored again.
+void Batch::judge_look(Row& row, Copy& base) {
+  storage::RecordView record = base.view();
+  const std::string& name = look()->decision;
+  const bool is_locked = !record.lock.empty();
+  const bool has_intent = is_locked && storage::decision_key_of(record) == name;
+  std::string& stored = key_of(row).record;
+  stored.clear();
+  if (has_intent && !rounds_.is_enough(row, base.holders) && runtime_.keeps(Rule::kFenceEach)) {
+    if (!base.is_whole()) return rounds_.fetch(row, base);
+    record.version = {row.ballot.hlc, {}};
+    stored = storage::encode(record);
+  }
+  const bool is_found =
+      has_intent || (is_locked && std::ranges::contains(storage::proofs_of(record), name));
+  run_.outcomes = {{IntegerReply{is_found ? 1 : 0}}};
+  rounds_.close(row);
 }
 
 // Whether an earlier store of these commands counts. False: nobody can tell, and they have ended.
@@ -347,7 +423,7 @@ bool Batch::add_keys_of_transactions() {
 
   std::vector<Row> rows = std::exchange(rows_, {});
   std::vector<KeyRun> keys = std::exchange(run_.keys, {});
-  rows_.reserve(rows.size() + names.size());
+  rows_.reserve(rows.size() + names.size() + 1);  // and one for the list of them
   run_.keys.reserve(rows_.capacity());
   size_t key_bytes = 0;
   for (size_t kept = 0, added = 0; kept < rows.size() || added < names.size();) {

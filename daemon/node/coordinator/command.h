@@ -19,6 +19,22 @@ struct HealRequest {
   std::vector<NodeId> left_out{};  // owners that are not asked
 };
 
+// Stores a decision on a transaction, unless one is there. Answered with a Verdict.
+struct DecideRequest {
+  enum Verdict : uint8_t { kAborted, kCommitted, kForgotten };
+
+  std::string key;
+  bool commits = false;
+  std::string keys{};  // of a transaction that has stored no list; it commits unless it is fenced
+};
+
+// Answered with 1 if the key has an intent of this decision, which then stays, or its proof. Else
+// with 0, and none will be on a majority.
+struct LookRequest {
+  std::string key;
+  std::string decision;
+};
+
 // Another thread may run it.
 struct SharedTransaction {
   std::shared_ptr<TransactionRequest> request;
@@ -27,7 +43,7 @@ struct SharedTransaction {
 };
 
 struct Command {
-  // A GetRequest that is a write which changes nothing, and so resolves an intent.
+  // A GetRequest that is a write which changes nothing, and so ends a lock with its proofs.
   enum class Rewrite : uint8_t {
     kNone,
     kUnlessAgreed,  // it stores unless a majority holds the record
@@ -39,7 +55,7 @@ struct Command {
   RequestId id = 0;
   Instant deadline{};
   std::variant<GetRequest, PutRequest, CausalPutRequest, AtomicRequest, HealRequest,
-               SharedTransaction>
+               DecideRequest, LookRequest, SharedTransaction>
       request;
   Rewrite rewrite = Rewrite::kNone;
   Sharing sharing = Sharing::kSameKeys;
@@ -47,9 +63,6 @@ struct Command {
   bool has_joined = false;   // its batch, after that has asked
   uint32_t place = 0;        // in its pipeline
   uint32_t row = 0;          // of its key in its batch
-  // Of a PutRequest that commits a transaction whose store under this ballot was refused. If it is
-  // aborted, nothing happens, and the answer is that the key existed.
-  uint64_t commits = 0;
 
   template <typename Kind>
   const Kind* as() const {
@@ -90,7 +103,7 @@ struct Command {
   // It writes the same whatever the key holds, unless that is causal or an intent.
   bool is_unconditional() const {
     const auto* const put = as<PutRequest>();
-    return put != nullptr && !put->written_at_ms && !put->kept_under && commits == 0;
+    return put != nullptr && !put->written_at_ms && !put->kept_under;
   }
   // And its answer is the same, too.
   bool is_blind() const { return is_unconditional() && !as<PutRequest>()->tombstone; }
@@ -98,6 +111,10 @@ struct Command {
 
 inline Command rewrite(std::string key, Command::Rewrite how = Command::Rewrite::kUnlessAgreed) {
   return {.request = GetRequest{std::move(key), {}, ValueKind::kAny}, .rewrite = how};
+}
+
+inline Command proposal(DecideRequest request) {
+  return {.request = std::move(request), .sharing = Command::Sharing::kNone};
 }
 
 inline Command deletion(std::string key, Level level = {}) {

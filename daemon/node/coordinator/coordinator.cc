@@ -194,7 +194,8 @@ void Coordinator::enter(std::vector<Command> commands, Mode mode, Batch::Past pa
   heals_ += batch.is_heal() ? 1 : 0;
   for (uint32_t i = 0; i < batch.commands.size(); ++i)
     batch.commands[i].row = mode == Mode::kRead ? i : 0;
-  if (mode == Mode::kWrite && !batch.is_heal()) enter_lines(batch, ahead);
+  // The first in the line may wait for a look.
+  if (mode == Mode::kWrite && !batch.is_heal() && batch.look() == nullptr) enter_lines(batch, ahead);
   batch.behind == 0 ? make_ready(batch) : batch.wait();
 }
 

@@ -13,6 +13,7 @@
 
 #include "daemon/node/base/topology_hooks.h"
 #include "daemon/node/coordinator/batch.h"
+#include "daemon/node/coordinator/recovery.h"
 
 namespace torc::node {
 
@@ -45,6 +46,8 @@ class Coordinator final : public Part {
   size_t running() const { return std::max(commands_, batches_.size() - heals_); }
   // A reply of this round is still of use.
   bool awaits(RoundId round) { return context_.open_rows.find(round) != nullptr; }
+
+  Recovery& recovery() { return recovery_; }
 
   // ---- For its batches
 
@@ -91,6 +94,7 @@ class Coordinator final : public Part {
   const HealthState& health_;
   TopologyHooks& hooks_;
   CoordinatorContext context_;
+  Recovery recovery_{context_};
   std::list<Batch> batches_;
   absl::flat_hash_map<uint64_t, Line, std::identity> lines_;  // by a hash of the key
   std::vector<Batch*> ready_;      // first in all their lines, and not begun

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cassert>
 
+#include "daemon/node/base/key_log.h"
 #include "storage/reconcile.h"
 
 namespace torc::node {
@@ -32,6 +33,15 @@ ReplicaSet Copies::absent() const {
       owners |= copy.holders;
   }
   return owners;
+}
+
+Copy* Copies::locked_under_weak() {
+  Copy* found = nullptr;
+  for (Copy& copy : copies_) {
+    if (copy.view().log == kWeakLog) continue;
+    if (found == nullptr || storage::precedes(found->view(), copy.view())) found = &copy;
+  }
+  return found != nullptr && !found->view().lock.empty() ? found : nullptr;
 }
 
 Copy* Copies::held_by(const Quorum& quorum) {

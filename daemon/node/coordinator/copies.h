@@ -37,6 +37,9 @@ class Copies {
   // Those that have no record, or only a log of updates.
   ReplicaSet absent() const;
 
+  // The newest that is no weak write, if it has a lock; else null.
+  Copy* locked_under_weak();
+
   // Both are valid until the next call.
   // Null if the quorum holds none.
   Copy* held_by(const Quorum& quorum);

@@ -8,6 +8,7 @@
 #include "daemon/node/values/causal_context.h"
 #include "daemon/node/values/causal_write.h"
 #include "daemon/node/values/steps.h"
+#include "storage/decision.h"
 #include "storage/garbage.h"
 #include "storage/hlc.h"
 #include "storage/intent.h"
@@ -108,9 +109,8 @@ Draft::Draft(KeyRun& key, Effort& effort, Run& run)
 
 Outcome Draft::run(const Command& command) {
   if (command.as<GetRequest>() != nullptr) {
-    is_fenced_ |= command.rewrite == Command::Rewrite::kFence;
-    must_store_ |= is_fenced_;
     if (command.rewrite != Command::Rewrite::kNone) {
+      must_store_ |= key_.had_lock || command.rewrite == Command::Rewrite::kFence;
       checkpoint();
       apply_dead_log();
     }
@@ -120,6 +120,7 @@ Outcome Draft::run(const Command& command) {
     if (can_trim(key_.base.view(), key_.closed_by_all)) raise_horizon();
     return {IntegerReply{}};
   }
+  if (const auto* const proposed = command.as<DecideRequest>()) return decide(*proposed);
   if (command.kept_flush() < key_.flush) return {PutReply{}};
   if (!command.is_blind()) need_time_for(record_.expiry_ms);
   if (const auto* const causal = command.as<CausalPutRequest>()) return put(*causal);
@@ -130,12 +131,6 @@ Outcome Draft::run(const Command& command) {
     replace_siblings({});
     note_write(true, key_.ballot.hlc);
     return {PutReply{.existed = true, .version = key_.ballot}};
-  }
-  if (command.commits != 0) {
-    if (log_.base == command.commits) return {PutReply{}};
-    if (log_.forgotten >= command.commits)
-      return {ErrorReply{ErrorReply::kTimeout, "outcome unknown: the decision is forgotten"}};
-    if (key_.base.bytes != 0 || is_fenced_) return {PutReply{.existed = true}};
   }
   return put(*command.as<PutRequest>());
 }
@@ -151,7 +146,7 @@ void Draft::finish() {
   need_value();
   if (run_.need != Run::Need::kNothing) return;
   if (needs_checkpoint() && storage::generation_of(record_.value) == 0 && !write_pages()) return;
-  key_.record = encode();
+  key_.record = encode(key_.proofs);
   key_.needs_checkpoint = needs_checkpoint();
 }
 
@@ -225,19 +220,45 @@ void Draft::intend(Key changed) {
   }
   if (needs_checkpoint() && storage::generation_of(record_.value) == 0 && !write_pages()) return;
   log_.changed = log_.made = key_.ballot.hlc;
+  make_intent(&before);
+}
+
+void Draft::make_intent(const RecordView* before) {
   const std::string log_after = log_.encode(key_.ballot, false);
   RecordView after = record_;
   after.version = key_.ballot;
   after.log = log_after;
   after.flush = key_.flush;
-  key_.record = storage::encode_intent(before, after, run_.decision);
+  key_.record = storage::encode_intent(before, after, run_.decision, key_.proofs);
   key_.is_intent = true;
   key_.needs_checkpoint = needs_checkpoint();
 }
 
+// The log of a commit has its ballot as the base, also when it is deleted.
+Outcome Draft::decide(const DecideRequest& request) {
+  need_value();
+  if (run_.need != Run::Need::kNothing) return {};
+  const uint64_t ballot = storage::ballot_of_decision(key_.name).hlc;
+  const bool is_forgotten = record_.tombstone && log_.forgotten >= ballot;
+  const bool is_absent = key_.base.bytes == 0;
+  const bool is_open = is_absent ? !request.keys.empty() && !is_forgotten
+                                 : storage::is_undecided(key_.name, record_.value);
+  must_store_ |= is_open || is_absent;
+  if (is_open && request.commits) {
+    set(is_absent ? std::string_view(request.keys) : record_.value.substr(storage::kUndecidedMark.size()), 0,
+        ValueType::kString);
+    log_.base = ballot;
+  } else if (is_open) {
+    remove();
+  }
+  return {IntegerReply{!record_.tombstone || log_.base == ballot ? DecideRequest::kCommitted
+                       : is_forgotten                            ? DecideRequest::kForgotten
+                                                                 : DecideRequest::kAborted}};
+}
+
 // ---- Commands
 
-std::string Draft::encode() const {
+std::string Draft::encode(const storage::Proofs& proofs) const {
   if (run_.is_weak && !record_.causal.empty())
     return storage::encode({.version = storage::kNeverWritten,
                             .tombstone = true,
@@ -250,7 +271,7 @@ std::string Draft::encode() const {
   record.version = key_.ballot;
   record.log = log;
   record.flush = key_.flush;
-  return storage::encode(record);
+  return storage::encode_with_proofs(record, proofs);
 }
 
 void Draft::remove() {

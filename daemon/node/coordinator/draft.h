@@ -38,14 +38,16 @@ class Draft {
   void checkpoint();
   Key key();
   bool is_as_watched(const pb::AtomicCommand& command) const;
-  // Makes the intent, in place of finish().
+  // Both make the intent, in place of finish().
   void intend(Key changed);
+  void intend_nothing() { make_intent(nullptr); }
   size_t value_bytes() const { return record_.value.size(); }
 
  private:
   bool needs_checkpoint() const;
   void need_value();
-  std::string encode() const;
+  std::string encode(const storage::Proofs& proofs = {}) const;
+  void make_intent(const storage::RecordView* before);
   void remove();
   void set(std::string_view value, uint64_t expiry_ms, ValueType type);
   void set(AtomicState state);
@@ -65,6 +67,7 @@ class Draft {
   Outcome get(const Command& command, const Copy& copy);
   Outcome put(const PutRequest& request);
   Outcome put(const CausalPutRequest& request);
+  Outcome decide(const DecideRequest& request);
   Outcome apply_steps(const pb::AtomicCommand& command);
 
   KeyRun& key_;
@@ -78,7 +81,6 @@ class Draft {
   bool is_causal_;
   uint32_t dots_ = 0;  // that were made under the ballot
   bool must_store_ = false;
-  bool is_fenced_ = false;
   bool may_checkpoint_ = false;
 };
 

@@ -84,19 +84,17 @@ void Rounds::enter(Row& row, Stage stage) {
   row.news = News::kNone;
 }
 
-void Rounds::park(Row& row, Command&& command, InnerRequests::Then then) {
+InnerRequests::Then Rounds::park(Row& row, size_t replies, InnerRequests::Then then) {
   enter(row, Stage::kParked);
   row.wake_at = kNever;
-  context_.run(std::move(command),
-               [this, &context = context_, id = row.id, then = std::move(then)](Reply& reply) {
-                 const auto* const open = context.open_rows.find(id);
-                 if (open == nullptr) return;
-                 if (auto* const error = std::get_if<ErrorReply>(&reply))
-                   return fail(*open->row, std::move(*error));
-                 if (then) then(reply);
-                 Row& parked = *open->row;
-                 parked.store.verb == Verb::kRead ? reopen(parked) : touch(parked, News::kEnough);
-               });
+  row.awaited_replies = static_cast<uint32_t>(replies);
+  return [this, &context = context_, id = row.id, then = std::move(then)](Reply& reply) {
+    const auto* const open = context.open_rows.find(id);
+    if (open == nullptr) return;
+    if (const auto* const error = std::get_if<ErrorReply>(&reply)) return fail(*open->row, *error);
+    if (then) then(reply);
+    if (--open->row->awaited_replies == 0) touch(*open->row, News::kEnough);
+  };
 }
 
 void Rounds::close(Row& row) {
@@ -116,6 +114,14 @@ void Rounds::release(Row& row) {
   row.locked = 0;
   row.is_asked = false;
   row.permit = {};
+}
+
+void Rounds::notice(Row& row) {
+  for_each_of(row.round.reachable(), [&](uint32_t owner) {
+    context_.links.send(row.round.link(owner), row.round.epoch(),
+                        {.time = row.ballot.hlc, .verb = Verb::kNotice}, row.key);
+  });
+  row.locked = 0;
 }
 
 void Rounds::truncate(size_t size) {
@@ -150,7 +156,7 @@ bool Rounds::is_outdated(const Row& row) const {
   const ClusterView& view = context_.cluster.newest_view();
   return row.doubts != context_.doubts ||
          (row.round.epoch() != view.epoch() &&
-          row.round.is_outdated(row.store.passes_flush != 0 ? 0 : view.last_flush_of(row.key)));
+          row.round.is_outdated(flush_for(view, row.store, row.key, runtime_.config.rules)));
 }
 
 // ---- News
@@ -241,8 +247,7 @@ void Rounds::on_answer(Row& row, NodeId from, const ReplyHead& head, std::string
 }
 
 void Rounds::on_view_changed(Row& row) {
-  if (!is_outdated(row)) return;
-  if (row.stage == Stage::kParked && row.store.verb != Verb::kRead) return;
+  if (row.stage == Stage::kParked || !is_outdated(row)) return;
   if (row.stage != Stage::kStoring || !row.is_asked) return begin(row);
   if (runtime_.keeps(Rule::kFreshTally)) return touch(row, News::kRefused);
   const ReplicaSet answered = row.round.answered;
@@ -258,6 +263,7 @@ void Rounds::on_clock_ready(Row& row) {
 }
 
 void Rounds::on_liveness_changed(Row& row) {
+  if (row.stage == Stage::kParked) return;
   if (row.stage == Stage::kWaiting) return begin(row);
   row.round.judge_liveness();
   touch(row);
@@ -365,7 +371,7 @@ std::pair<ReplicaSet, Instant> Rounds::moving(const Row& row, ReplicaSet owners)
 ErrorReply Rounds::overdue_error(const Row& row) const {
   if (row.stage == Stage::kParked) {
     return {ErrorReply::kTimeout,
-            "a transaction holds the key, and the owners of its decision do not answer: see torc "
+            "a transaction holds the key, and the owners of its other keys do not answer: see torc "
             "status"};
   }
   if (row.stage != Stage::kWaiting) {

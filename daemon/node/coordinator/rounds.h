@@ -51,6 +51,7 @@ struct Row {
   bool is_touched = false;
   bool is_late = false;  // the owners have had their usual time
   uint32_t tries = 0;
+  uint32_t awaited_replies = 0;  // while it is parked
   uint32_t doubts = 0;  // as in the context
   Instant sent_at{};
   Instant wake_at{};
@@ -68,6 +69,7 @@ struct Row {
     uint64_t closed_highest = 0;
     uint64_t floor_lowest = UINT64_MAX;
     uint64_t time_lowest = UINT64_MAX;  // none knows the time
+    uint64_t noticed = 0;  // the newest intent of which one has a notice
     ReplicaSet unsteady = 0;            // as their ReplyHead says
     ReplicaSet restarted = 0;           // as their BatchReply says
   } heard{};
@@ -151,8 +153,8 @@ class Rounds final : public Part {
   void store(Row& row, RequestHead head, std::string record = {}, ReplicaSet holders = 0);
   // Its ask goes on, with the answers that it had.
   void reopen(Row& row);
-  // `then` gets the reply, unless that is an error.
-  void park(Row& row, Command&& command, InnerRequests::Then then = {});
+  // Until the result was called with so many replies, or an error. `then` gets the others.
+  InnerRequests::Then park(Row& row, size_t replies = 1, InnerRequests::Then then = {});
 
   // ---- While it asks; more news follows
 
@@ -168,6 +170,8 @@ class Rounds final : public Part {
   void close(Row& row);
   // Also ends its lock. It can be asked anew.
   void release(Row& row);
+  // Tells all owners that its intent has committed, which ends the lock.
+  void notice(Row& row);
   // Releases and removes the rows from this one on.
   void truncate(size_t size);
   // From now on the locks are renewed.

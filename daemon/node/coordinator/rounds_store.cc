@@ -8,7 +8,7 @@
 namespace torc::node {
 
 void Rounds::store(Row& row, RequestHead head, std::string record, ReplicaSet holders) {
-  assert(head.verb >= Verb::kCheck && (head.verb == Verb::kCheck) == record.empty());
+  assert(head.verb >= Verb::kCheck && carries_record(head.verb) != record.empty());
   row.store = head;
   row.record = std::move(record);
   row.promised = row.round.answered;
@@ -98,7 +98,7 @@ void Rounds::note_missed(const Row& row) {
   const Round& round = row.round;
   const bool is_stored = row.quorum.is_met_by(round.answered);
   const bool comes_again = !is_stored && (round.refused != 0 || is_outdated(row));
-  if (row.store.verb == Verb::kCheck || row.store.verb == Verb::kIntend || terms.heal != nullptr ||
+  if (!carries_record(row.store.verb) || row.store.verb == Verb::kIntend || terms.heal != nullptr ||
       comes_again || (round.answered == 0 && round.full != 0)) {
     return;
   }

@@ -80,17 +80,38 @@ class Transactions {
     // Only now, so that all have named the pages and keys that they lack.
     if (run_.error || run_.need != Need::kNothing || effort_.pages.lacks()) return;
     if (lacks_keys_) run_.need = Need::kKeys;
+    run_.commits_at_once = run_.may_commit_at_once && can_commit_at_once();
+    const bool intends_reads = run_.commits_at_once && run_.rules.keeps(Rule::kIntendRead);
     size_t bytes = 0;
     for (size_t i = 0; i < keys_.size() && run_.need == Need::kNothing; ++i) {
-      const bool is_written = keys_[i].is_written;
-      is_written ? drafts_[i].intend(std::move(keys_[i])) : drafts_[i].finish();
-      bytes += is_written ? drafts_[i].value_bytes() : 0;
+      if (keys_[i].is_written) {
+        drafts_[i].intend(std::move(keys_[i]));
+        bytes += drafts_[i].value_bytes();
+      } else {
+        intends_reads ? drafts_[i].intend_nothing() : drafts_[i].finish();
+      }
     }
     if (bytes > TransactionRequest::kBytesMax)
       run_.error = too_large_error("write", TransactionRequest::kBytesMax);
   }
 
  private:
+  // It would store each key that it has only read, and recovery looks at all. And the flush of one
+  // database must not abort what it has written in another.
+  bool can_commit_at_once() const {
+    constexpr size_t kKeysMax = 1024;
+    constexpr size_t kReadKeysMax = 32;  // beside two for each written one
+    constexpr size_t kBytesMax = 128 << 10;
+    const auto written = static_cast<size_t>(std::ranges::count_if(keys_, &Key::is_written));
+    if (written == 0 || keys_.size() > std::min(kKeysMax, kReadKeysMax + 3 * written)) return false;
+    size_t bytes = 0;
+    for (size_t i = 0; i < keys_.size(); ++i) {
+      if (storage::database_of(keys_[i].name) != storage::database_of(keys_[0].name)) return false;
+      bytes += keys_[i].name.size() + (keys_[i].is_written ? 0 : run_.keys[i].base.bytes);
+    }
+    return bytes <= kBytesMax;
+  }
+
   Reply run(const TransactionRequest& request, std::set<std::string, std::less<>>& unnamed) {
     if (request.withdrawal.is_made()) return withdrawn_error();
     AtomicReply reply;

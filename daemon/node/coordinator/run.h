@@ -13,6 +13,7 @@
 #include "daemon/node/coordinator/command.h"
 #include "daemon/node/coordinator/copies.h"
 #include "daemon/node/coordinator/page_set.h"
+#include "storage/intent.h"
 
 namespace torc::node {
 
@@ -21,7 +22,9 @@ struct KeyRun {
   std::string name{};
 
   // ---- What its owners have told
-  Copy base{};                 // no intent
+  Copy base{};                 // without its lock
+  bool had_lock = false;
+  storage::Proofs proofs{};  // that the next record must have
   storage::Version ballot{};   // zero: the commands only read
   bool is_blind = false;       // nothing was read
   bool must_store = false;     // also if nothing changes
@@ -55,11 +58,13 @@ struct Run {
   RuleSet rules{};
   storage::TreeLimits limits{};
   std::string decision{};  // of transactions: its key
+  bool may_commit_at_once = false;  // by their level
   // Of each transaction: the keys that it has used in some run without having named them.
   std::vector<std::set<std::string, std::less<>>> unnamed{};
 
   Need need = Need::kNothing;
   std::vector<Outcome> outcomes{};    // of the first commands; of all unless it may stop early
+  bool commits_at_once = false;  // transactions do, once all their keys have their intents
   std::string warning{};              // for the log
   std::optional<ErrorReply> error{};  // of all commands; nothing may be stored
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "storage/collection.h"
+#include "storage/decision.h"
 #include "storage/hlc.h"
 
 namespace torc::node {
@@ -68,9 +69,16 @@ void Sweeper::sweep_next() {
 void Sweeper::finish_decision(const std::string& key) {
   const auto resolve_all = [this, key](const GetReply& decision) {
     if (!decision.found) return;
+    if (storage::is_undecided(key, decision.value())) {
+      ++running_;
+      return coordinator_.recovery().decide(key, false, [this, key](Reply& reply) {
+        has_failed_ |= std::holds_alternative<ErrorReply>(reply);
+        if (!has_failed_) finish_decision(key);
+        go_on();
+      });
+    }
     std::vector<Task> resolving;
-    for (const std::string_view name :
-         storage::decode_collection(decision.value()).value_or(storage::Elements())) {
+    for (const std::string_view name : storage::keys_of_decision(decision.value())) {
       if (runtime_.keeps(Rule::kKeepDecision)) resolving.push_back({rewrite(std::string(name))});
     }
     run_all(std::move(resolving), [this, key] { run({deletion(key)}); });

@@ -136,9 +136,11 @@ void Reader::on_read(const Pending& pending, const storage::ReadRecords& reads, 
 
 void Reader::answer(const Question& head, std::string_view record, size_t bytes, Answers& answers) {
   bool is_typed = false;
+  bool is_noticed = false;
   if (bytes != 0 && !storage::is_bare_value(record)) {
     const auto stored = storage::RecordView::parse(record).value_or(storage::RecordView());
     is_typed = record.empty() || !stored.lock.empty() || !stored.causal.empty();
+    is_noticed = !stored.lock.empty() && notices_.newest(head.key) == stored.version.hlc;
     // Once the floors of all owners have passed it, its readers need not write its end.
     if (head.verb == Verb::kRead) expiry_.judge(stored.expires_at());
   }
@@ -149,7 +151,8 @@ void Reader::answer(const Question& head, std::string_view record, size_t bytes,
                                : head.meets_hold;
   answers.add({.round = head.round,
                .record_bytes = static_cast<uint32_t>(bytes),
-               .is_unsteady = static_cast<uint8_t>(is_unsteady)},
+               .is_unsteady = static_cast<uint8_t>(is_unsteady),
+ .is_noticed = static_cast<uint8_t>(is_noticed)},
               record);
 }
 

@@ -13,6 +13,7 @@
 #include "daemon/node/base/slot_table.h"
 #include "daemon/node/replica/answers.h"
 #include "daemon/node/replica/disk_guard.h"
+#include "daemon/node/replica/notices.h"
 #include "daemon/node/replica/ownership.h"
 #include "daemon/node/replica/promises.h"
 #include "daemon/node/time/expiry_clock.h"
@@ -21,7 +22,7 @@ namespace torc::node {
 
 // A read or an ask that may go to storage.
 struct Question : RequestHead {
-  Promises::KeyId key = 0;  // of a read only if it has a count
+  Promises::KeyId key = 0;
   bool meets_hold = false;
 };
 
@@ -29,7 +30,7 @@ class Reader final : public Part {
  public:
   Reader(Runtime& runtime, const ClusterState& cluster, DiskState& disk, ExpiryClock& expiry,
          const PurgeFence& fence, const Ownership& ownership, DiskGuard& guard,
-         const Promises& promises)
+         const Promises& promises, const Notices& notices)
       : runtime_(runtime),
         cluster_(cluster),
         disk_(disk),
@@ -37,7 +38,8 @@ class Reader final : public Part {
         fence_(fence),
         ownership_(ownership),
         guard_(guard),
-        promises_(promises) {}
+        promises_(promises),
+ notices_(notices) {}
 
   // The holds of the last process are lost. Replies say so while their pipelines may still run.
   void on_restart() { restarted_at_ = runtime_.now.at; }
@@ -80,6 +82,7 @@ class Reader final : public Part {
   const Ownership& ownership_;
   DiskGuard& guard_;
   const Promises& promises_;
+  const Notices& notices_;
   std::optional<Instant> restarted_at_;
   storage::ReadRecords added_;
   std::vector<Question> added_heads_;

@@ -7,6 +7,7 @@
 #include "daemon/node/base/key_hash.h"
 #include "daemon/node/base/key_log.h"
 #include "storage/fixed_bytes.h"
+#include "storage/intent.h"
 #include "storage/placed_keys.h"
 #include "storage/reconcile.h"
 
@@ -19,6 +20,11 @@ constexpr uint64_t kSweepCookie = 0;  // any other is a key
 
 Promises::KeyId id_of(std::string_view key) {
   return KeyHash()(key) | uint64_t{1} << 63;
+}
+
+bool has_old_value(Verb verb, const RecordView& record) {
+  return verb == Verb::kSettle || verb == Verb::kRepair ||
+         (verb == Verb::kIntend && !record.lock.empty() && storage::changes_nothing(record));
 }
 
 }  // namespace
@@ -58,10 +64,8 @@ void Replica::parse(std::string_view entries) {
       ++runtime_.metrics.replica_refusals;
       return;
     }
-    if (head.verb != Verb::kRead || head.time != 0 || promises_.has_holds()) {
-      entry.id = id_of(entry.key);
-      promises_.prefetch(entry.id);
-    }
+    entry.id = id_of(entry.key);
+    if (head.verb != Verb::kRead || head.time != 0) promises_.prefetch(entry.id);
     entries_.push_back(entry);
   }
 }
@@ -80,7 +84,11 @@ void Replica::serve(const Asker& asker, std::string_view entries, uint64_t cooki
     } else if (head.verb == Verb::kRenew) {
       promises_.lock_until(entry.id, ballot,
                            runtime_.now.at + std::chrono::milliseconds(head.lease_ms));
-    } else if (head.verb == Verb::kRelease || head.verb == Verb::kCheck) {
+    } else if (head.verb == Verb::kIsReplaced) {
+      answers.add(head.round,
+                  notices_.newest(entry.id) > head.time ? ReplyHead::kOk : ReplyHead::kRefused);
+    } else if (head.verb >= Verb::kRelease) {
+      if (head.verb == Verb::kNotice) notices_.add(entry.id, head.time);
       if (head.verb == Verb::kCheck) answers.add(head.round, check(asker, entry));
       promises_.end_hold(entry.id, ballot);
       release(entry.id, ballot);
@@ -254,7 +262,8 @@ void Replica::store(const Entry& entry, Stores& stores, storage::MergeRecords& m
     release(store.key, {store.version, stores.asker.id});
     return answers.add(head.round, status);
   }
-  if (head.verb == Verb::kIntend) {
+  // A large intent can arrive after its notice.
+  if (head.verb == Verb::kIntend && notices_.newest(store.key) < store.version) {
     if (!is_sweep_due_) sweep_later();
     promises_.begin_intent(store.key, {store.version, stores.asker.id},
                            runtime_.now.at + std::chrono::milliseconds(head.lease_ms));
@@ -273,7 +282,7 @@ void Replica::store(const Entry& entry, Stores& stores, storage::MergeRecords& m
   stores.stores.push_back(store);
   stores.bytes += entry.key.size() + entry.record.size();
   const bool is_repair = head.verb == Verb::kRepair;
-  const bool is_old = is_repair || head.verb == Verb::kSettle;  // its value is
+  const bool is_old = has_old_value(head.verb, *record);
   merges.merges.push_back(
       {.partition = store.partition,
        .key = std::string(entry.key),
@@ -301,7 +310,7 @@ ReplyHead::Status Replica::check_store(const Entry& entry, const RecordView& rec
   if (disk_.is_doubtful && (verb != Verb::kRepair || !record.causal.empty()))
     return ReplyHead::kLater;
   using Write = DiskGuard::Write;
-  const bool is_new = verb != Verb::kSettle && verb != Verb::kRepair;
+  const bool is_new = !has_old_value(verb, record);
   if (!guard_.has_room(!is_key(record) ? Write::kDeletion
                        : is_new        ? Write::kValue
                                        : Write::kRepair,

@@ -35,7 +35,8 @@ class Replica final : public Part {
         hooks_(hooks),
         missed_(missed),
         promises_(runtime.config.promise_slots, runtime.keeps(Rule::kFloor)),
-        reader_(runtime, cluster, disk, expiry, fence, ownership, guard, promises_) {}
+        notices_(runtime.config.promise_slots),
+        reader_(runtime, cluster, disk, expiry, fence, ownership, guard, promises_, notices_) {}
 
   // The clock has passed promises that this daemon does not know: those of its last process, or of
   // the owners whose place it has taken.
@@ -63,7 +64,7 @@ class Replica final : public Part {
     RequestHead head;
     std::string_view key;
     std::string_view record{};
-    Promises::KeyId id = 0;  // of a read only where it is needed
+    Promises::KeyId id = 0;
   };
   // An ask that waits for a lock, the disk or the ceiling of the clock; a read for a hold.
   struct Waiter {
@@ -95,7 +96,7 @@ class Replica final : public Part {
   };
 
   uint64_t flush_for(const Entry& entry) const {
-    return entry.head.passes_flush != 0 ? 0 : cluster_.view->last_flush_of(entry.key);
+    return node::flush_for(*cluster_.view, entry.head, entry.key, runtime_.config.rules);
   }
   void serve(const Asker& asker, std::string_view entries, uint64_t cookie);
   // Up to the first one that is malformed.
@@ -127,6 +128,7 @@ class Replica final : public Part {
   TopologyHooks& hooks_;
   MissedWrites& missed_;
   Promises promises_;
+  Notices notices_;
   Reader reader_;
   std::map<Promises::KeyId, Line> lines_;
   std::vector<Entry> entries_;             // of the batch that is being served

@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 
+#include "storage/decision.h"
 #include "storage/intent.h"
 #include "storage/placed_keys.h"
 #include "storage/record.pb.h"
@@ -18,13 +19,13 @@ constexpr storage::Version kVersion{2, {1}};
 constexpr storage::RecordView kAbsent{.version = kVersion, .tombstone = true};
 
 // A transaction has made one key, and deleted another.
-void check_outcome(const Records& records, bool is_committed) {
+void check_outcome(const Records& records, bool is_committed, std::span<const RecordLookup> stores = {}) {
   Records found;
   const BackupReader::Visitor visitor = [&](const BackupKey& key) -> StoredKeys::Outcome {
     found.emplace(key.key, key.values.front());
     return {};
   };
-  StoredKeys keys(0, visitor);
+  StoredKeys keys(0, visitor, stores);
   for (const auto& [key, record] : records)
     CHECK(keys.add(key, storage::RecordView::parse(record).value()));
   CHECK(keys.finish());
@@ -33,15 +34,46 @@ void check_outcome(const Records& records, bool is_committed) {
 
 TEST_CASE("stored keys: an intent has its new value only if the transaction has committed") {
   const std::string decision = storage::decision_key(3, kVersion);
+  const storage::RecordView old{.version = kVersion, .value = "old"};
   Records records{
-      {"made", storage::encode_intent(kAbsent, {.version = kVersion, .value = "new"}, decision)},
+      {"made", storage::encode_intent(&kAbsent, {.version = kVersion, .value = "new"}, decision)},
       {"deleted",
-       storage::encode_intent({.version = kVersion, .value = "old"}, kAbsent, decision)}};
+       storage::encode_intent(&old, kAbsent, decision)}};
   check_outcome(records, false);
   records[decision] = storage::encode(kAbsent);
   check_outcome(records, false);
   records[decision] = storage::encode({.version = kVersion, .value = "keys"});
   check_outcome(records, true);
+}
+
+TEST_CASE("stored keys: an undecided transaction has committed if all its keys show it") {
+  const std::string decision = storage::decision_key(3, kVersion);
+  const storage::RecordView old{.version = kVersion, .value = "old"};
+  storage::CollectionWriter list;
+  for (const char* const key : {"deleted", "made", "read"}) list.add(key);
+  const std::string undecided = std::string(storage::kUndecidedMark) + list.take();
+  Records records{
+      {decision, storage::encode({.version = kVersion, .value = undecided})},
+      {"made", storage::encode_intent(&kAbsent, {.version = kVersion, .value = "new"}, decision)},
+      {"deleted", storage::encode_intent(&old, kAbsent, decision)}};
+  check_outcome(records, false);
+  records["read"] = storage::encode_intent(nullptr, kAbsent, storage::decision_key(4, kVersion));
+  check_outcome(records, false);
+  records["read"] = storage::encode_intent(nullptr, kAbsent, decision);
+  check_outcome(records, true);
+  records["read"] = storage::encode_with_proofs(kAbsent, {decision});
+  check_outcome(records, true);
+
+  SUBCASE("also under a weak write") {
+    const std::string intent = storage::encode_intent(nullptr, kAbsent, decision);
+    const std::vector<RecordLookup> stores{[&](const std::string& key) {
+      return key == storage::data_key(0, "read") ? intent : std::string();
+    }};
+    records["read"] =
+        storage::encode({.version = {99, {1}}, .tombstone = true, .log = storage::kWeakLog});
+    check_outcome(records, false);
+    check_outcome(records, true, stores);
+  }
 }
 
 TEST_CASE("stored keys: so has a locked key of format 3") {

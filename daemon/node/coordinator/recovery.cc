@@ -1,0 +1,73 @@
+#include "daemon/node/coordinator/recovery.h"
+
+#include <memory>
+#include <utility>
+
+#include "storage/decision.h"
+#include "storage/intent.h"
+
+namespace torc::node {
+
+// A decision that was deleted looks like an abort. But then its intents are replaced under a ballot
+// above that of any batch that still sees one, and such a batch answers only after a store.
+void Recovery::decide(const std::string& name, bool has_committed, InnerRequests::Then then) {
+  std::vector<InnerRequests::Then>& waiting = waiting_[name];
+  waiting.push_back(std::move(then));
+  if (waiting.size() > 1) return;
+  Runtime& runtime = context_.runtime;
+  // Its coordinator stores under that ballot, without a promise.
+  if (storage::is_decision_key(name)) runtime.observe(storage::ballot_of_decision(name).hlc);
+  if (has_committed) return propose(name, true);
+  using enum Command::Rewrite;
+  context_.run(rewrite(name, runtime.keeps(Rule::kAbortIsWritten) ? kFence : kUnlessAgreed),
+               [this, name](Reply& reply) {
+                 if (const auto* const read = std::get_if<GetReply>(&reply)) {
+                   if (read->found && storage::is_undecided(name, read->value()))
+                     return look_at(name, read->value());
+                   const std::string text(storage::is_old_decision_key(name) ? read->value() : "");
+                   context_.note(name, read->found ? std::optional(text) : std::nullopt);
+                 }
+                 end(name, reply);
+               });
+}
+
+// One key without its intent is enough for an abort, whatever becomes of the others.
+void Recovery::look_at(const std::string& name, std::string_view keys) {
+  struct Looks {
+    size_t awaited;
+    bool has_missed = false;
+    std::optional<Reply> error{};
+  };
+  const storage::Elements listed = storage::keys_of_decision(keys);
+  if (listed.empty() || !context_.runtime.keeps(Rule::kRecoverByIntents))
+    return propose(name, false);
+  const auto looks = std::make_shared<Looks>(listed.size());
+  for (const std::string_view key : listed) {
+    context_.run({.request = LookRequest{std::string(key), name}}, [this, name, looks](Reply& reply) {
+      if (looks->has_missed) return;
+      const auto* const found = std::get_if<IntegerReply>(&reply);
+      looks->has_missed = found != nullptr && found->value == 0;
+      if (looks->has_missed) return propose(name, false);
+      if (found == nullptr) looks->error = std::move(reply);
+      if (--looks->awaited == 0) looks->error ? end(name, *looks->error) : propose(name, true);
+    });
+  }
+}
+
+void Recovery::propose(const std::string& name, bool commits) {
+  context_.run(proposal({name, commits}), [this, name](Reply& reply) {
+    if (const auto* const verdict = std::get_if<IntegerReply>(&reply)) {
+      context_.note(name, verdict->value == DecideRequest::kCommitted
+                              ? std::optional<std::string>("")
+                              : std::nullopt);
+    }
+    end(name, reply);
+  });
+}
+
+void Recovery::end(const std::string& name, Reply& reply) {
+  const auto waiting = waiting_.extract(name);
+  for (const InnerRequests::Then& then : waiting.mapped()) then(reply);
+}
+
+}  // namespace torc::node
