@@ -10,9 +10,8 @@ from dataclasses import dataclass, field
 
 from .programs import Failure, cpu_percents, say
 from .rows import ERRORS, Figures, Options, Row
-from .servers import Server
+from .servers import PORTS_APART, Server
 
-PORTS_APART = 10
 CALM_PERCENT, CALM_SECONDS_MAX = 25, 15
 
 

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, TypeAlias
 
-from .servers import Server, Torc
+from .servers import PORTS_APART, Server, Torc
 
 Options: TypeAlias = argparse.Namespace
 Parser: TypeAlias = argparse.ArgumentParser
@@ -50,9 +50,22 @@ class Row:
 Rows = Iterator[Row]
 
 
+def add_server_options(parser: Parser) -> None:
+    """Those that `torc_beside` reads. A suite that imports it has them."""
+    parser.add_argument("--daemons", type=positive, choices=range(3, PORTS_APART + 1), default=3, metavar="N",
+                        help=f"of torc, from 3 to {PORTS_APART} (%(default)s)")
+    parser.add_argument("--sync-ms", type=positive, default=0, metavar="N", help="each sync of each server takes so much longer")
+
+
+def slowed(options: Options, *servers: Server) -> list[Server]:
+    for server in servers:
+        server.sync_ms = options.sync_ms
+    return list(servers)
+
+
 def torc_beside(options: Options, *others: Server) -> list[Server]:
-    also = [Torc(ALSO, options.flags, torcd=options.also)] if options.also else []
-    return [Torc(flags=options.flags), *others, *also]
+    also = [Torc(ALSO, options.flags, options.daemons, options.also)] if options.also else []
+    return slowed(options, Torc(flags=options.flags, size=options.daemons), *others, *also)
 
 
 def positive(text: str) -> int:

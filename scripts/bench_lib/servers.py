@@ -2,6 +2,7 @@
 
 import abc
 import json
+import os
 import shutil
 import socket
 import subprocess
@@ -17,9 +18,10 @@ from chaos_lib.network import Loopback
 from chaos_lib.resp import Connection, ReplyError
 from chaos_lib.sandbox import DIES_WITH_PARENT
 
-from .programs import PATIENCE_SECONDS, ROOT, Failure, built, installed, wait_until
+from .programs import PATIENCE_SECONDS, ROOT, Failure, build, built, installed, wait_until
 
 HOST = "127.0.0.1"
+PORTS_APART = 10  # between two servers, and so the most processes of one
 START_SECONDS = 120
 
 
@@ -44,6 +46,7 @@ class Server(abc.ABC):
     def __init__(self, name: str, flags: Sequence[object] = ()) -> None:
         self.name = name
         self.flags = [str(flag) for flag in flags]
+        self.sync_ms = 0  # by which each sync of a file takes longer
         self.port = 0
         self.folder = Path()
         self.done_steps: set[object] = set()
@@ -103,10 +106,22 @@ class Server(abc.ABC):
             shutil.rmtree(self.folder)
             self.port = 0
 
+    def preloads(self) -> list[Path]:
+        if not self.sync_ms:
+            return []
+        library = build("torc_slow_disk") / "libtorc_slow_disk.so"
+        if not library.is_file():  # the loader would only warn
+            raise Failure(f"{library} is not built")
+        return [library]
+
     def spawn(self, *command: object) -> None:
+        environment = dict(os.environ)
+        if preloads := self.preloads():
+            (self.folder / "slow-disk").write_text(f"{self.sync_ms}\n")
+            environment |= {"LD_PRELOAD": ":".join(map(str, preloads)), "TORC_SLOW_DISK_FILE": str(self.folder / "slow-disk")}
         with open(self.folder / f"process{len(self._processes)}.log", "wb") as log:
             self._processes.append(subprocess.Popen([*DIES_WITH_PARENT, *map(str, command)], stdin=subprocess.DEVNULL,
-                                                    stdout=log, stderr=log, start_new_session=True))
+                                                    stdout=log, stderr=log, env=environment, start_new_session=True))
 
     def connect(self, index: int = 0) -> Connection:
         return Connection((HOST, self.ports[index % len(self.ports)]), PATIENCE_SECONDS)
@@ -132,8 +147,10 @@ class Torc(Server):
 
     def launch(self) -> None:
         programs = (self._torcd or built("torcd")).parent
-        self.cluster = Cluster(Setup(self.folder, Loopback(self.port), programs, self.flags, [], False))
+        self.cluster = Cluster(Setup(self.folder, Loopback(self.port), programs, self.flags, self.preloads(), False))
         self.cluster.create(self.size, [])
+        for daemon in self.daemons:
+            daemon.slow_disk(self.sync_ms)
 
     def is_ready(self) -> bool:
         # A new daemon refuses writes until it has heard the clocks of the others.

@@ -1,8 +1,11 @@
-"""Blocking pops, consumer groups, Sidekiq and BullMQ, wake-ups and idle waiters.
+"""Blocking pops, consumer groups, Sidekiq, BullMQ, RQ and Celery, wake-ups and idle waiters.
 
-Producers and workers use all three daemons. The list and the stream have 50 of each, and count what the workers finish. Sidekiq
-and BullMQ run unchanged, so without WAITAOF: three producers, and three workers of 20 jobs at a time. Their turn ends after 30 s
-at the latest.
+Producers and workers use all daemons. The list and the stream have 50 of each, and count what the workers finish.
+
+The libraries run unchanged, so without WAITAOF, and their jobs do nothing. For each daemon of torc there is one producer, and one
+worker of 20 jobs at a time; RQ and Celery have four workers of one job, which do not fork. Valkey gets as many.
+Sidekiq and BullMQ's plain jobs add --jobs as fast as they can, and end after 30 s at the latest. The others last --seconds, and
+their producers stay a little ahead of the workers.
 """
 
 import contextlib
@@ -17,9 +20,10 @@ from chaos_lib.resp import encode
 
 from ..loads import Load, with_commas
 from ..programs import ROOT, Failure, cpu_percents, installed, run, wait_until
-from ..rows import ERRORS, RATE, Figures, Options, Parser, Row, Rows, add_number, at_least, at_most, torc_beside
+from ..rows import ERRORS, RATE, Figures, Goal, Options, Parser, Row, Rows, add_number, at_least, at_most, torc_beside
 from ..servers import HOST, Server, Valkey, reply_at
 
+INTERPRETERS = {".js": "node", ".py": "/usr/bin/python3", ".rb": "ruby"}
 JOBS_SECONDS_MAX = 30
 WAKE_UPS_PER_SECOND = 100
 CPU = "% of a core, busiest process"
@@ -41,18 +45,19 @@ def producers_and_workers(produce: str, work: str, seconds: int, server: Server)
     return {RATE: worked[RATE], "added per second": produced[RATE], ERRORS: worked[ERRORS] + produced[ERRORS] + unacknowledged}
 
 
-def library(interpreter: str, program: str, jobs: int, server: Server) -> Figures:
-    output = run("env", f"NODE_PATH={installed('clients')}", interpreter, ROOT / "tests/bench" / program,
-                 with_commas((server.ports * 3)[:3]), next(_queue_names), jobs, JOBS_SECONDS_MAX)
+def library(program: str, daemons: int, words: list[object], server: Server) -> Figures:
+    path = ROOT / "tests/bench" / program
+    output = run("env", f"NODE_PATH={installed('clients')}", INTERPRETERS[path.suffix], path,
+                 with_commas((server.ports * daemons)[:daemons]), next(_queue_names), *words)
     done, seconds = map(float, output.split()[-2:])
     return {RATE: done / seconds, "jobs done": done}
 
 
-def wake_ups(count: int, server: Server) -> Figures:
+def wake_ups(count: int, daemons: int, server: Server) -> Figures:
     """From the beginning of a push until the worker has the element."""
     key, delays = next(_queue_names), []
     with contextlib.ExitStack() as stack:
-        connections = [stack.enter_context(server.connect(index)) for index in range(3)]
+        connections = [stack.enter_context(server.connect(index)) for index in range(daemons)]
         for worker, producer in itertools.islice(itertools.cycle(itertools.permutations(connections, 2)), count):
             worker.send(encode("BRPOP", key, 10))
             time.sleep(1 / WAKE_UPS_PER_SECOND)
@@ -85,22 +90,31 @@ def idle_waiters(waiters: int, keys: int, seconds: int, server: Server) -> Figur
 
 
 def add_options(parser: Parser) -> None:
-    add_number(parser, "--jobs", 20_000, "empty jobs of Sidekiq and BullMQ in a turn")
+    add_number(parser, "--jobs", 20_000, "plain jobs of Sidekiq and BullMQ in a turn")
     add_number(parser, "--waiters", 5000, "idle ones")
 
 
 def rows(options: Options) -> Rows:
-    servers, seconds, waiters = torc_beside(options, Valkey()), options.seconds, options.waiters
+    servers, seconds, waiters, daemons = torc_beside(options, Valkey()), options.seconds, options.waiters, options.daemons
+
+    def jobs(title: str, program: str, *words: object, goal: Goal | None = None) -> Row:
+        return Row(title, servers, partial(library, program, daemons, list(words)), goal=goal)
+
     # These come first, while the servers have nothing to clean up.
-    yield Row("wake-up: from a push to a worker at another daemon", servers, partial(wake_ups, WAKE_UPS_PER_SECOND * seconds),
+    yield Row("wake-up: from a push to a worker at another daemon", servers, partial(wake_ups, WAKE_UPS_PER_SECOND * seconds, daemons),
               goal=at_most(10), unit="p99 ms")
     for title, keys in [("one key", 1), ("a key each", waiters)]:
         yield Row(f"{waiters:,} idle waiters on {title}", servers, partial(idle_waiters, waiters, keys, seconds),
                   goal=at_most(5), unit=CPU, rounds=1)
-    for title, produce, work in [
-            ("list: LPUSH and BRPOP", "LPUSH KEY v:@r SYNC", "BRPOP KEY 2 SYNC"),
-            ("stream: XADD, and XREADGROUP with XACK", "XADD KEY * job v:@r SYNC",
+    for title, goal, produce, work in [
+            ("list: LPUSH and BRPOP", 0.8, "LPUSH KEY v:@r SYNC", "BRPOP KEY 2 SYNC"),
+            ("stream: XADD, and XREADGROUP with XACK", 1.1, "XADD KEY * job v:@r SYNC",
              "XREADGROUP GROUP workers w@c COUNT 1 BLOCK 2000 STREAMS KEY > SYNC ;; XACK KEY workers @2 SYNC")]:
-        yield Row(title, servers, partial(producers_and_workers, produce, work, seconds), goal=at_least(0.8))
-    yield Row("Sidekiq", servers, partial(library, "ruby", "sidekiq_load.rb", options.jobs), goal=at_least(0.5))
-    yield Row("BullMQ", servers, partial(library, "node", "bullmq_load.js", options.jobs), goal=at_least(0.5))
+        yield Row(title, servers, partial(producers_and_workers, produce, work, seconds), goal=at_least(goal))
+    yield jobs("Sidekiq", "sidekiq_load.rb", options.jobs, JOBS_SECONDS_MAX, goal=at_least(0.8))
+    yield jobs("BullMQ, plain jobs", "bullmq_load.js", options.jobs, JOBS_SECONDS_MAX, goal=at_least(0.5))
+    yield jobs("RQ", "python_jobs_load.py", "rq", seconds)
+    yield jobs("Celery", "python_jobs_load.py", "celery", seconds)
+    yield jobs("BullMQ, flows of a parent and four children", "bullmq_load.js", "flows", seconds)
+    yield jobs("BullMQ, jobs delayed by 20 ms", "bullmq_load.js", "delayed", seconds)
+    yield jobs("BullMQ, jobs of 10 kB, removed when done", "bullmq_load.js", "large", seconds)

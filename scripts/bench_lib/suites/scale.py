@@ -10,7 +10,7 @@ from functools import partial
 from pathlib import Path
 
 from ..programs import cpu_seconds, run
-from ..rows import RATE, Figures, Options, Parser, Row, Rows, add_number, torc_beside
+from ..rows import RATE, Figures, Options, Parser, Row, Rows, add_number, slowed, torc_beside
 from ..servers import Server, Torc, Valkey
 
 TURN_BYTES_MAX = 500_000_000
@@ -46,9 +46,9 @@ def rows(options: Options) -> Rows:
         yield Row(f"GET, {title}", servers, partial(measure, "GET", requests, flags, cores[:core_count]), [write])
 
     for size in (1, 3):
-        torc = Torc(flags=options.flags, size=size)
+        torc = slowed(options, Torc(flags=options.flags, size=size))
         for count in (2**power for power in range(len(cores).bit_length())):
-            yield from pair(f"daemons: {size}, cores: {count}", [torc], 4 * options.requests, "-c 50 -d 100 -r 100000 -P 16", count)
+            yield from pair(f"daemons: {size}, cores: {count}", torc, 4 * options.requests, "-c 50 -d 100 -r 100000 -P 16", count)
     servers = torc_beside(options, Valkey(replicas=0, flags=["--maxclients", 10_100]))
     for size in (100, 1000, 10_000, 100_000, 1_000_000, 8_000_000):
         yield from pair(f"values of {size:,} bytes", servers, min(options.requests, TURN_BYTES_MAX // size), f"-c 50 -d {size} -r 100")

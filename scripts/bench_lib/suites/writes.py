@@ -1,6 +1,7 @@
 """The small requests that programs send, also beside a stalling member and runaway scripts.
 
-50 connections, 100-byte values. Commands joined by "and" count as one request; the second follows the reply to the first.
+50 connections, 100-byte values. Commands joined by "and" count as one request; the second follows the reply to the first. With
+--sync-ms, the rows beside etcd are left out, since its syncs cannot be slowed.
 """
 
 import threading
@@ -9,7 +10,7 @@ import time
 from ..fills import Fill, Script, Strings, counters, pipe, small_hashes
 from ..loads import NEW_KEYS, VALUE, Load
 from ..programs import Failure
-from ..rows import ALSO, RATE, Figures, Options, Parser, Row, Rows, Step, add_number, at_least, torc_beside
+from ..rows import ALSO, RATE, Figures, Options, Parser, Row, Rows, Step, add_number, at_least, slowed, torc_beside
 from ..servers import Etcd, Server, Torc, Valkey
 from .atomic import beside_etcd, transaction
 
@@ -45,12 +46,12 @@ def rows(options: Options) -> Rows:
 
         def stall() -> None:
             while not has_ended.wait(0.1):
-                torc.daemons[2].pause()
+                torc.daemons[-1].pause()
                 time.sleep(0.3)
-                torc.daemons[2].resume()
+                torc.daemons[-1].resume()
 
         staller = threading.Thread(target=stall)
-        with Load(incr, seconds, count).started(torc, torc.ports[:2]) as finish:
+        with Load(incr, seconds, count).started(torc, torc.ports[:-1]) as finish:
             staller.start()
             try:
                 return finish()
@@ -80,24 +81,27 @@ def rows(options: Options) -> Rows:
     yield row("HSET in small hashes", 1.5, hset, hashes)
     yield row("GET and EXPIRE", 1.2, "GET session:@k ;; EXPIRE session:@s 3600 SYNC", Fill(count, "SET session:@k @v EX 3600"))
     yield row("SET and DEL", 1.1, f"SET brief:@k {VALUE} SYNC ;; DEL brief:@s SYNC")
-    yield row("MULTI over two keys", 0.7, transaction(2, "value"), strings)
-    yield row("MULTI over the same two keys", 0.5, transaction(2, "hot"), keys=2)
-    yield row("MSET of 10 keys", 0.5, f"MSET {f'value:@k {VALUE} ' * 10}SYNC", strings)
+    yield row("MULTI over two keys", 1.0, transaction(2, "value"), strings)
+    yield row("MULTI over the same two keys", 1.0, transaction(2, "hot"), keys=2)
+    yield row("MSET of 10 keys", 0.8, f"MSET {f'value:@k {VALUE} ' * 10}SYNC", strings)
     yield row("MGET of 10 keys", 0.6, "MGET" + " value:@k" * 10, strings)
     # A gain that needs three daemons, few keys, small values or many connections is none.
-    five = [Torc("torc on five", options.flags, size=5), *servers[1:]]
+    five = [*slowed(options, Torc("torc on five", options.flags, size=5)), *servers[1:]]
     for title, others, load in [
         ("SET on one connection", servers, Load(set_value, seconds, count, connections=1)),
+        ("MULTI over two keys on one connection", servers, Load(transaction(2, "value"), seconds, count, connections=1)),
         ("SET of 10 kB", servers, Load(f"SET large:@k {'x' * 10_000}@r SYNC", seconds, count // 10)),
         ("SET of new keys, 16 in flight", servers, Load(f"SET new:@k {VALUE} SYNC", seconds, NEW_KEYS, depth=16)),
         ("SET on five daemons", five, Load(set_value, seconds, count)),
         ("SET on five daemons, 16 in flight", five, Load(set_value, seconds, count, depth=16)),
     ]:
-        yield Row(title, others, load)
+        if others is not five or options.daemons != 5:
+            yield Row(title, others, load)
     yield Row("`redis-cli --pipe` of SETs", servers, piped, [strings], at_least(1.0, ALSO))
-    yield from beside_etcd([servers[0], Etcd("etcd")], 2, count, seconds)
-    yield Row("INCR at two daemons, while the third stalls for 300 ms of each 400", clusters, beside_stalls, [numbers])
-    yield Row("HSET at two daemons, beside runaway scripts at the third", clusters, beside_runaways, [hashes, RUNAWAY])
+    if not options.sync_ms:
+        yield from beside_etcd([servers[0], Etcd("etcd")], 2, count, seconds)
+    yield Row("INCR at the other daemons, while one stalls for 300 ms of each 400", clusters, beside_stalls, [numbers])
+    yield Row("HSET at the other daemons, beside runaway scripts at one", clusters, beside_runaways, [hashes, RUNAWAY])
     # Keys with a short life come last, since their expiry would burden the rows that follow.
     yield row("a limiter script", 1.4, f"{LIMITER} 1 limiter:@k 1000 SYNC", LIMITER)
     yield row("SET NX PX of a new key, and the script that unlocks it", 1.3,
