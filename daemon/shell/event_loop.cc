@@ -127,6 +127,7 @@ std::expected<void, std::string> EventLoop::listen(storage::BatchExecutor& execu
                                config_.http_is_public, config_.http_hosts);
   if (!http) return std::unexpected(std::move(http.error()));
   http_ = *std::move(http);
+  executor_ = &executor;
   storage_ = std::make_unique<StorageQueue>(
       executor, config_.durability_sync, [this] { wake_->notify(); }, config_.storage);
   return {};
@@ -163,6 +164,14 @@ void EventLoop::submit(storage::StorageRequest request) {
 
 void EventLoop::answer(node::RequestId request, node::Reply reply) {
   answers_.emplace_back(request, std::move(reply));
+}
+
+std::string EventLoop::peek(uint32_t partition, std::string_view key) {
+  storage::StorageRequest request{
+      .op = storage::ReadRecord{partition, std::string(key), node::kSmallBytesMax}};
+  std::optional<storage::StorageResult> result = executor_->execute_cached(request);
+  auto* const read = result ? &std::get<storage::ReadRecordResult>(result->value) : nullptr;
+  return read != nullptr && read->left_out == 0 ? std::move(read->record) : std::string();
 }
 
 void EventLoop::set_cluster(uint64_t cluster_id) {

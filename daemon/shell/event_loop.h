@@ -88,6 +88,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   void submit(storage::StorageRequest request) override;
   void answer(node::RequestId request, node::Reply reply) override;
   uint64_t random() override { return random_(); }
+  std::string peek(uint32_t partition, std::string_view key) override;
   void set_cluster(uint64_t cluster_id) override;
   void log(node::LogLevel level, std::string_view text) override;
   void stop(node::ExitCode code, std::string_view reason) override;
@@ -172,6 +173,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   std::unique_ptr<GossipSocket> gossip_;
   std::unique_ptr<ClientPool> clients_;
   std::unique_ptr<node::Node> node_;
+  const storage::BatchExecutor* executor_ = nullptr;
   std::unique_ptr<StorageQueue> storage_;
   LostStore lost_store_;
   StatusBoard board_;

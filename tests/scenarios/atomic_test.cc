@@ -28,8 +28,10 @@ struct AtomicStory : Story {
     };
     // It goes to only a majority of the owners.
     const auto has_intent = [&] { return has_intent_at(0) || has_intent_at(1); };
-    submit(2, calls_on({"k", "other"}, {{"MSET", "k", "lost", "other", "lost"}}),
-           [](const node::Reply*) {});
+    node::Request request = calls_on({"k", "other"}, {{"MSET", "k", "lost", "other", "lost"}});
+    // So its intents alone are no commit.
+    std::get<node::TransactionRequest>(request).level = {node::Level::kAll};
+    submit(2, std::move(request), [](const node::Reply*) {});
     for (const Instant end = now() + seconds(1); !has_intent() && now() < end;)
       run_for(std::chrono::microseconds(20));
     REQUIRE(has_intent());

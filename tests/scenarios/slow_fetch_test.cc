@@ -73,6 +73,27 @@ TEST_CASE("slow fetch: a lost pull is repeated although other values keep coming
   CHECK(has_lost);
 }
 
+TEST_CASE("slow fetch: a piece that is lost with its stream is pulled again at once") {
+  FetchStory story;
+  REQUIRE(story.set(1, story.key, std::string(20'000, 'v')) == "OK");
+  story.run_for(seconds(1));
+  bool has_lost = false;
+  story.node(0).set_sieve([&](const pb::Envelope& message) {
+    if (!message.has_parcel_piece() || std::exchange(has_lost, true)) return false;
+    story.queue().after(milliseconds(1), [&story, sender = message.sender()] {
+      for (size_t i = 1; i < story.size(); ++i) {
+        if (story.node(i).peer().to_bytes() == sender)
+          story.node(i).on_stream_lost(story.node(0).peer(), {});
+      }
+    });
+    return true;
+  });
+  story.start_clients(1);
+  story.run_for(milliseconds(100));
+  CHECK(has_lost);
+  CHECK(story.served == 1);
+}
+
 TEST_CASE("slow fetch: reads recover when the link gets slow under them, and when it gets fast") {
   FetchStory story;
   story.start_clients(15);

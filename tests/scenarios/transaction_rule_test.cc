@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "storage/placed_keys.h"
-#include "tests/scenarios/write_story.h"
+#include "tests/scenarios/transaction_story.h"
 
 namespace torc::sim::transaction_rule_test {
 namespace {
@@ -20,20 +20,10 @@ using std::chrono::seconds;
 constexpr size_t kA = WriteStory::kA, kB = WriteStory::kB;
 constexpr size_t kX = WriteStory::kX, kY = WriteStory::kY, kZ = WriteStory::kZ;
 
-node::Request set_both(const std::string& value) {
-  return calls_on({"a", "b"}, {{"MSET", "a", value, "b", value}});
-}
-
-// Both keys are "old". X begins the request, and these entries are held; so its leases run out.
-WriteStory::Answer stall(WriteStory& story, node::Request request,
-                         const std::function<bool(const Entry&)>& is_held) {
-  for (const char* const key : {"a", "b"}) story.prepare(key, "old");
-  story.hold_if(kX, [is_held](size_t, const Entry& entry) {
-    return entry.head.verb == Verb::kRenew || is_held(entry);
-  });
-  const auto answer = story.begin(kX, std::move(request));
-  story.run_for(milliseconds(100));
-  return answer;
+// Above a majority it commits with its decision.
+node::Request strict(node::Request request) {
+  std::get<node::TransactionRequest>(request).level = {node::Level::kAll};
+  return request;
 }
 
 bool is_intent_on_b(const Entry& entry) {
@@ -41,7 +31,7 @@ bool is_intent_on_b(const Entry& entry) {
 }
 
 bool resolves_b(const Entry& entry) {
-  return entry.head.verb == Verb::kSettle && entry.key == "b";
+  return (entry.head.verb == Verb::kSettle || entry.head.verb == Verb::kNotice) && entry.key == "b";
 }
 
 TEST_CASE("transaction rules: one whose intent was refused would lose that write") {
@@ -54,11 +44,17 @@ TEST_CASE("transaction rules: one whose intent was refused would lose that write
 }
 
 TEST_CASE("transaction rules: one would write after a key has changed that it has read before") {
-  check_needed(Rule::kValidateRead, {"OK, old, new OK", "OK, old, old OK"}, [](WriteStory& story) {
-    const auto late =
-        stall(story, calls_on({"a", "b"}, {{"GET", "a"}, {"SET", "b", "new"}}), is_intent_on_b);
-    return Answers{story.set(kY, "a", "new"), story.read(kY, "b"), story.finish(kX, late)};
-  });
+  for (const Rule rule : {
+           Rule::kValidateRead,
+           Rule::kIntendRead,
+       }) {
+    check_needed(rule, {"OK, old, new OK", "OK, old, old OK"}, [rule](WriteStory& story) {
+      const node::Request request = calls_on({"a", "b"}, {{"GET", "a"}, {"SET", "b", "new"}});
+      const auto late =
+          stall(story, rule == Rule::kIntendRead ? request : strict(request), is_intent_on_b);
+      return Answers{story.set(kY, "a", "new"), story.read(kY, "b"), story.finish(kX, late)};
+    });
+  }
 }
 
 TEST_CASE("transaction rules: a read that passed an intent would miss what is acknowledged") {
@@ -71,7 +67,7 @@ TEST_CASE("transaction rules: a read that passed an intent would miss what is ac
 TEST_CASE("transaction rules: one that was only taken for aborted would commit a half") {
   check_needed(Rule::kAbortIsWritten, {"old, OK, new, new", "old, OK, old, new"},
                [](WriteStory& story) {
-                 const auto late = stall(story, set_both("new"), [](const Entry& entry) {
+                 const auto late = stall(story, strict(set_both("new")), [](const Entry& entry) {
                    return storage::is_decision_key(entry.key);
                  });
                  return Answers{story.read(kY, "a"), story.finish(kX, late), story.read(kZ, "a"),

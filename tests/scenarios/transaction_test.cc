@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 
+#include "storage/decision.h"
 #include "storage/placed_keys.h"
 #include "storage/record.pb.h"
 #include "tests/scenarios/step_requests.h"
@@ -42,8 +43,9 @@ struct TransactionStory : Story {
   bool has_commit(size_t i) {
     return std::ranges::any_of(node(i).disk().copy(), [](const storage::Mutation& held) {
       const auto name = storage::decode_data_key(held.key);
-      return name && storage::is_decision_key(name->key) &&
-             is_key(*storage::RecordView::parse(*held.value));
+      if (!name || !storage::is_decision_key(name->key)) return false;
+      const storage::RecordView record = *storage::RecordView::parse(*held.value);
+      return is_key(record) && !storage::is_undecided(name->key, record.value);
     });
   }
 
@@ -56,6 +58,8 @@ struct TransactionStory : Story {
     REQUIRE(is_far_enough());
   }
   void lock_both_and_die(node::Request request) {
+    // So its intents alone are no commit.
+    std::get<node::TransactionRequest>(request).level = {node::Level::kAll};
     network().cut(0, 2);  // only a majority gets the intents
     begin(std::move(request), [this] { return is_locked(1, "a") && is_locked(1, "b"); });
     crash(0);

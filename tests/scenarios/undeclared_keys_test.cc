@@ -34,6 +34,36 @@ TEST_CASE("undeclared keys: a script runs once, whichever of its keys it has dec
   }
 }
 
+TEST_CASE("undeclared keys: a daemon that has their copies spends one run on them") {
+  constexpr auto kRunTime = std::chrono::milliseconds(100);
+  ScriptStory story;
+  REQUIRE(story.set(0, "pointer", "sum") == "OK");
+  REQUIRE(story.set(0, "sum", "10") == "OK");
+  story.run_for(std::chrono::seconds(10));  // the clocks are compared
+  story.node(1).disk().config().script_time = kRunTime;
+  // So long that it runs on another thread.
+  const std::string script = "--" + std::string(40'000, '-') + "\n" + kFollow;
+  const auto runs_of = [&](const Words& keys, const std::string& answer) {
+    const Instant began = story.now();
+    CHECK(story.run(1, keys, {script_step(script, keys)}) == answer);
+    return (story.now() - began) / kRunTime;
+  };
+  runs_of({"count", "pointer", "sum"}, "1 11");
+  CHECK(runs_of({"count", "pointer", "sum"}, "2 13") == 1);
+  CHECK(runs_of({"count", "other"}, "3 16") == 1);
+}
+
+TEST_CASE("undeclared keys: a run on a copy that is out of date does not count") {
+  ScriptStory story;
+  REQUIRE(story.set(0, "pointer", "former") == "OK");
+  story.run_for(std::chrono::milliseconds(100));
+  story.node(1).set_sieve([](const pb::Envelope& message) { return message.has_batch(); });
+  REQUIRE(story.set(0, "pointer", "sum") == "OK");
+  CHECK(story.run(1, {"count", "other"}, {script_step(kFollow, {"count", "other"})}) == "1 1");
+  CHECK(story.read(0, "sum") == "1");
+  CHECK(story.read(0, "former") == "(nothing)");
+}
+
 TEST_CASE("undeclared keys: a script finds the same time and random numbers when it runs again") {
   ScriptStory story;
   const std::string key = story.run(0, {}, {script_step(R"(

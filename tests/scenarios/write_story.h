@@ -153,15 +153,8 @@ class WriteStory : public Story {
   // Only those that the filter takes, or only the others.
   static pb::Envelope with_entries(const pb::Envelope& message, const Filter& filter, size_t owner,
                                    bool is_taken) {
-    pb::Envelope part = message;
-    std::string& entries = *part.mutable_batch()->mutable_entries();
-    entries.clear();
-    for (const Entry& entry : entries_of(message)) {
-      if (filter(owner, entry) != is_taken) continue;
-      storage::append_fixed(entries, entry.head);
-      entries.append(entry.key).append(entry.record);
-    }
-    return part;
+    return sim::with_entries(message,
+                             [&](const Entry& entry) { return filter(owner, entry) == is_taken; });
   }
 
   bool keeps(size_t owner, const pb::Envelope& message) {

@@ -45,8 +45,8 @@ std::string describe_round(node::RoundId round) {
 }  // namespace
 
 std::string describe(const pb::Envelope& message) {
-  constexpr std::array kVerbs{"read",  "ask",    "renew",  "release", "check",
-                              "store", "intend", "settle", "weak",    "repair"};
+  constexpr std::array kVerbs{"read",        "ask",   "renew",  "release", "notice", "check",
+                              "is replaced", "store", "intend", "settle",  "weak",   "repair"};
   constexpr std::array kStatuses{"ok",    "refused",   "must read", "held",
                                  "later", "disk full", "failed"};
   if (!message.has_batch() && !message.has_batch_reply()) return message.ShortDebugString();

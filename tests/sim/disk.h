@@ -71,6 +71,10 @@ class Disk {
 
   // What the engine holds now, unless it is purged; nullopt: nothing.
   std::optional<std::string> read(const std::string& engine_key);
+  // As a cache would have it; empty: nothing.
+  std::string peek(const std::string& engine_key) {
+    return engine_->get(engine_key).value_or(std::nullopt).value_or("");
+  }
   // The record of this key of a client cannot be read any more, until the disk is replaced.
   void spoil(uint32_t partition, std::string_view key);
   // The store finds that by itself.

@@ -27,4 +27,16 @@ inline std::vector<Entry> entries_of(const pb::Envelope& message) {
   return entries;
 }
 
+// The batch with only those that `is_kept` takes.
+template <typename Filter>
+pb::Envelope with_entries(const pb::Envelope& message, Filter is_kept) {
+  pb::Envelope part = message;
+  std::string& entries = *part.mutable_batch()->mutable_entries();
+  entries.clear();
+  for (const Entry& entry : entries_of(message)) {
+    if (is_kept(entry)) node::append_entry(entries, entry.head, entry.key, entry.record);
+  }
+  return part;
+}
+
 }  // namespace torc::sim

@@ -13,8 +13,8 @@ using std::chrono::seconds;
 namespace {
 
 constexpr std::array<const char*, kFaultKinds> kNames = {
-    "crash", "partition", "loss",      "duplicate",    "reorder", "clog",
-    "pause", "skew",      "slow-disk", "stream-chaos", "deaf"};
+    "crash", "partition", "loss",         "duplicate", "reorder",      "clog",        "pause",
+    "skew",  "slow-disk", "stream-chaos", "deaf",      "commit-crash", "lost-notices"};
 
 }  // namespace
 
@@ -105,6 +105,10 @@ void Faults::strike(FaultKind kind) {
       return slow_disk();
     case FaultKind::kDeaf:
       return deafen();
+    case FaultKind::kCommitCrash:
+      return crash_in_commit();
+    case FaultKind::kLostNotices:
+      return lose_notices();
     case FaultKind::kLoss:
     case FaultKind::kDuplicate:
     case FaultKind::kReorder:
@@ -147,6 +151,28 @@ void Faults::set_trap(size_t i) {
     if (round != round_) return;
     later(random_.between(Duration(0), milliseconds(3)), [this, i] { kill(i); });
   });
+}
+
+void Faults::crash_in_commit() {
+  using enum node::Verb;
+  constexpr std::array kSteps{kAsk,    kIntend, kIntend, kNotice,
+                              kNotice, kCheck,  kSettle, kIsReplaced};
+  const size_t i = random_.below(cluster_.size());
+  if (!cluster_.node(i).running()) return;
+  cluster_.node(i).set_trap(kSteps[random_.below(kSteps.size())], [this, i, round = round_] {
+    if (round != round_) return;
+    later(random_.coin() ? Duration(0) : random_.between(Duration(0), milliseconds(5)),
+          [this, i] { kill(i); });
+  });
+}
+
+void Faults::lose_notices() {
+  for (const size_t i : pick_nodes(1 + random_.below(cluster_.size()))) {
+    cluster_.note(i, "hears of no commits");
+    cluster_.node(i).set_loses_notices(true);
+    later(random_.between(milliseconds(10), seconds(1)),
+          [this, i] { cluster_.node(i).set_loses_notices(false); });
+  }
 }
 
 void Faults::kill(size_t i) {
@@ -351,6 +377,7 @@ void Faults::heal() {
     cluster_.node(i).wall().correct();
     cluster_.node(i).disk().config().recover();
     cluster_.node(i).set_deaf(false);
+    cluster_.node(i).set_loses_notices(false);
     cluster_.node(i).resume();
     cluster_.start(i);
   }

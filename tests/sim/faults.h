@@ -28,8 +28,10 @@ enum class FaultKind : uint32_t {
   kSlowDisk,     // in all, or only its writes
   kStreamChaos,  // streams, too, lose, double and reorder messages
   kDeaf,         // some nodes hear of no new epochs, and else of everything
+  kCommitCrash,  // a coordinator is killed right after some step of a write
+  kLostNotices,  // some nodes hear of no commits
 };
-constexpr uint32_t kFaultKinds = 11;
+constexpr uint32_t kFaultKinds = 13;
 const char* to_string(FaultKind kind);
 
 class FaultSet {
@@ -88,6 +90,8 @@ class Faults {
   void crash();
   void kill(size_t i);
   void set_trap(size_t i);  // kills it while it stores its next epoch
+  void crash_in_commit();
+  void lose_notices();
   void partition();
   void clog();
   void pause();

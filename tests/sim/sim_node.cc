@@ -9,6 +9,7 @@
 #include "daemon/node/base/durable_counter.h"
 #include "daemon/node/base/frame.h"
 #include "daemon/node/epochs/durable_state.h"
+#include "storage/key_codec.h"
 #include "storage/record.h"
 #include "tests/sim/describe.h"
 #include "tests/sim/entries.h"
@@ -158,6 +159,7 @@ void SimNode::end_life(EventKind kind, const std::string& reason) {
   paused_datagrams_ = 0;
   backlog_.clear();
   trap_ = {};
+  verb_trap_ = {};
   disk_.power_off();
   world_.network.set_down(index_);
   world_.host.on_process_ended(index_, reason);
@@ -310,6 +312,10 @@ void SimNode::deliver(pb::Envelope& message) {
   }
   if (deaf_ && message.has_topology()) return;
   if (message.has_relayed_identity() && !world_.network.config().relays_twins) return;
+  if (loses_notices_ && message.has_batch()) {
+    message = with_entries(
+        message, [](const Entry& entry) { return entry.head.verb != node::Verb::kNotice; });
+  }
   if (bug_ != PlantedBug::kNone && forge(message)) return;
   if (message.has_parcel_piece() || message.parcel_pull().has_moved())
     carried_at_ = world_.queue.now();
@@ -371,6 +377,11 @@ bool SimNode::send(const Address& to, node::Channel channel, const pb::Envelope&
                                 message.gossip().topology_digest());
   }
   check_clock(message);
+  const auto is_trapped = [this](const Entry& entry) {
+    return entry.head.verb == verb_trap_.first;
+  };
+  if (verb_trap_.second && std::ranges::any_of(entries_of(message), is_trapped))
+    std::exchange(verb_trap_.second, {})();
   self_ = message.from();
   std::string bytes;
   node::FrameWriter writer(bytes);
@@ -391,6 +402,10 @@ void SimNode::submit(storage::StorageRequest request) {
   if (trap_ && stores_epoch(request)) std::exchange(trap_, {})();
   if (const auto kept = on_kept_ ? kept_by(request) : std::nullopt) on_kept_(*kept);
   disk_.submit(std::move(request));
+}
+
+std::string SimNode::peek(uint32_t partition, std::string_view key) {
+  return disk_.peek(storage::data_key(partition, key));
 }
 
 void SimNode::answer(node::RequestId id, node::Reply reply) {

@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/node/base/batch_entries.h"
 #include "daemon/node/base/env.h"
 #include "daemon/node/node.h"
 #include "tests/sim/disk.h"
@@ -125,6 +126,10 @@ class SimNode : public node::Env, public NetworkEndpoint {
   }
   // Runs `trap` right before this life next stores an epoch; it may end the life only later.
   void set_trap(EventQueue::Action trap) { trap_ = std::move(trap); }
+  // The same, right after it next sends an entry with this verb.
+  void set_trap(node::Verb verb, EventQueue::Action trap) { verb_trap_ = {verb, std::move(trap)}; }
+  // It hears of no commits of transactions, and else of everything.
+  void set_loses_notices(bool loses) { loses_notices_ = loses; }
   const std::string& last_warning() const { return last_warning_; }
   // When it was last started or resumed.
   Instant awake_since() const { return awake_since_; }
@@ -159,6 +164,7 @@ class SimNode : public node::Env, public NetworkEndpoint {
   void submit(storage::StorageRequest request) override;
   void answer(node::RequestId id, node::Reply reply) override;
   uint64_t random() override { return random_.next(); }
+  std::string peek(uint32_t partition, std::string_view key) override;
   void set_cluster(uint64_t cluster_id) override { cluster_id_ = cluster_id; }
   void log(node::LogLevel level, std::string_view text) override;
   void stop(node::ExitCode code, std::string_view reason) override;
@@ -211,6 +217,8 @@ class SimNode : public node::Env, public NetworkEndpoint {
   bool deaf_ = false;
   Sieve keeps_;
   EventQueue::Action trap_;
+  std::pair<node::Verb, EventQueue::Action> verb_trap_;
+  bool loses_notices_ = false;
   bool paused_ = false;
   bool timer_missed_ = false;
   size_t paused_datagrams_ = 0;

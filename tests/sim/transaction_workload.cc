@@ -1,10 +1,17 @@
 #include "tests/sim/transaction_workload.h"
 
+#include <map>
+#include <tuple>
 #include <utility>
+
+#include "storage/open_transactions.h"
+#include "storage/placed_keys.h"
+#include "storage/reconcile.h"
 
 namespace torc::sim {
 namespace {
 
+constexpr const char* kTransfers = "transfers";
 constexpr const char* kTransferScript =
     "if tonumber(redis.call('GET', KEYS[1]) or 0) < -50 then return 0 end "
     "redis.call('DECRBY', KEYS[1], ARGV[1]) return redis.call('INCRBY', KEYS[2], ARGV[1])";
@@ -63,17 +70,48 @@ Words TransactionWorkload::accounts() {
 
 void TransactionWorkload::transfer(size_t i) {
   const size_t first = random_.below(kAccounts);
-  const Words keys{accounts()[first],
-                   accounts()[(first + 1 + random_.below(kAccounts - 1)) % kAccounts]};
+  Words keys{accounts()[first], accounts()[(first + 1 + random_.below(kAccounts - 1)) % kAccounts]};
   const std::string amount = std::to_string(random_.range(1, 20));
-  const std::vector<pb::AtomicStep> steps =
+  std::vector<pb::AtomicStep> steps =
       random_.coin() ? std::vector{script_step(kTransferScript, keys, {amount})}
                      : std::vector{call_step({"DECRBY", keys[0], amount}),
                                    call_step({"INCRBY", keys[1], amount})};
-  send(i, request_on(keys, steps), [this](const node::Reply* reply, bool) {
-    if (reply != nullptr && !outcome_in(*reply).steps(0).error().empty())
-      fail(outcome_in(*reply).steps(0).error());
+  const bool is_counted = random_.coin();
+  if (is_counted) steps.push_back(call_step({"INCR", keys.emplace_back(kTransfers)}));
+  send(i, request_on(keys, steps), [this, is_counted](const node::Reply* reply, bool) {
+    if (reply == nullptr) return;
+    if (!outcome_in(*reply).steps(0).error().empty()) fail(outcome_in(*reply).steps(0).error());
+    counted_transfers_ += is_counted ? 1 : 0;
+    if (random_.chance(300'000))
+      cluster_.queue().after(Duration(random_.range(0, 10'000)), [this] { audit_backup(); });
   });
+}
+
+// Of all disks at this moment.
+void TransactionWorkload::audit_backup() {
+  std::map<std::string, std::string> joined;
+  for (size_t i = 0; i < cluster_.size(); ++i) {
+    for (const storage::Mutation& stored : cluster_.node(i).disk().copy()) {
+      const auto name = storage::decode_data_key(stored.key);
+      if (name && !storage::is_page_key(name->key))
+        std::ignore = storage::join_into(joined[std::string(name->key)], *stored.value);
+    }
+  }
+  int64_t sum = 0;
+  int64_t transfers = 0;
+  const auto visit = [&](std::string_view key, const storage::RecordView& record, uint32_t) {
+    if (key == kTransfers && is_key(record)) transfers = std::stoll(std::string(record.value));
+    if (key.starts_with("account") && is_key(record)) sum += std::stoll(std::string(record.value));
+    return true;
+  };
+  storage::OpenTransactions open;
+  for (const auto& [key, encoded] : joined) {
+    const storage::RecordView record = *storage::RecordView::parse(encoded);
+    if (!open.add(key, record, 0)) visit(key, record, 0);
+  }
+  open.resolve({}, visit);
+  if (sum != 0) fail("a backup has the sum " + std::to_string(sum));
+  if (transfers < counted_transfers_) fail("a backup lacks a transfer that was acknowledged");
 }
 
 void TransactionWorkload::audit(size_t i) {
@@ -171,7 +209,7 @@ void TransactionWorkload::use_lease(size_t i) {
 void TransactionWorkload::read_all(size_t i) {
   if (clients_ == 0) return;
   audit(i);
-  for (const char* const key : {"job", "ready"})
+  for (const char* const key : {"job", "ready", kTransfers})
     send(i, get_request(key), [](const node::Reply*, bool) {});
   for (uint64_t number = 0; number < appends_ / kAppendsPerList + kListsAtOnce; ++number)
     read_list(i, list_named(number));
@@ -189,7 +227,7 @@ void TransactionWorkload::check() {
 Words TransactionWorkload::keys() const {
   if (clients_ == 0) return {};
   Words names = accounts();
-  names.insert(names.end(), {"job", "ready"});
+  names.insert(names.end(), {"job", "ready", kTransfers});
   for (uint64_t number = 0; number < appends_ / kAppendsPerList + kListsAtOnce; ++number)
     names.push_back(list_named(number));
   return names;

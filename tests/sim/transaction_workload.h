@@ -1,6 +1,7 @@
 // TransactionWorkload: clients of transactions over several keys, each request through a random
 // daemon. They
-//   move amounts between accounts, and audit that the sum stays 0;
+//   move amounts between accounts, and audit that the sum stays 0, also in backups,
+//   which must have all transfers that were acknowledged;
 //   append to lists and read them, also by commands on one key and by scripts, and rename and copy
 //   them (AppendHistory);
 //   send such commands in pipelines, and set a flag behind a value, which must keep their order;
@@ -73,6 +74,7 @@ class TransactionWorkload {
   static Words accounts();
   void transfer(size_t i);
   void audit(size_t i);
+  void audit_backup();
   std::string some_list();
   // A command, whose key it adds, or a script that does not declare it.
   pb::AtomicStep list_step(const AppendHistory::Step& step, Words& keys);
@@ -94,6 +96,7 @@ class TransactionWorkload {
   Random random_;
   AppendHistory history_;
   uint64_t appends_ = 0;
+  int64_t counted_transfers_ = 0;  // that were acknowledged
   std::deque<Lease> leases_;
   int64_t last_flag_ = 0;
   bool is_flag_busy_ = false;

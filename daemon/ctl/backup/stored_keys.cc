@@ -1,32 +1,17 @@
 #include "daemon/ctl/backup/stored_keys.h"
 
 #include <algorithm>
-#include <tuple>
 #include <utility>
 
 #include "storage/causal.h"
 #include "storage/collection.h"
-#include "storage/decision.h"
-#include "storage/intent.h"
-#include "storage/placed_keys.h"
-#include "storage/reconcile.h"
 
 namespace torc::ctl {
 
 StoredKeys::Outcome StoredKeys::add(std::string_view key, const storage::RecordView& record,
                                     uint32_t partition) {
-  if (storage::is_internal(key)) {
-    if ((storage::is_decision_key(key) || storage::is_old_decision_key(key)) && is_key(record))
-      decisions_.emplace(key, record.value);
+  if (open_.add(key, record, partition) || storage::is_internal(key) || !record.is_live(0))
     return {};
-  }
-  if (!record.lock.empty()) {
-    proofs_.insert_range(storage::proofs_of(record));
-    intents_.emplace(key, Intent{storage::encode(record), partition});
-    return {};
-  }
-  if (record.log == storage::kWeakLog) weak_partitions_.insert(partition);
-  if (!record.is_live(0)) return {};
   if (!record.has_siblings()) return visit(key, record, partition);
   auto causal = storage::CausalValue::parse(record.causal);
   if (!causal) return std::unexpected(causal.error().message());
@@ -38,42 +23,12 @@ StoredKeys::Outcome StoredKeys::add(std::string_view key, const storage::RecordV
   return visitor_(found);
 }
 
-bool StoredKeys::has_intent(const std::string& key, const std::string& decision) const {
-  const auto found = intents_.find(key);
-  std::string newest = found != intents_.end() ? found->second.encoded : "";
-  for (const uint32_t partition : weak_partitions_) {
-    for (const RecordLookup& lookup : newest.empty() ? stores_ : stores_.first(0)) {
-      const std::string encoded = lookup(storage::data_key(partition, key));
-      const auto record = storage::RecordView::parse(encoded);
-      if (record && record->log != storage::kWeakLog)
-        std::ignore = storage::join_into(newest, encoded);
-    }
-  }
-  const auto record = storage::RecordView::parse(newest);
-  return record && !record->lock.empty() &&
-         (storage::decision_key_of(*record) == decision ||
-          std::ranges::contains(storage::proofs_of(*record), decision));
-}
-
 StoredKeys::Outcome StoredKeys::finish() {
-  std::erase_if(decisions_, [this](const auto& one) {
-    const auto& [name, value] = one;
-    return storage::is_undecided(name, value) && !proofs_.contains(name) &&
-           !std::ranges::all_of(storage::keys_of_decision(value), [&](std::string_view key) {
-             return has_intent(std::string(key), name);
-           });
+  Outcome outcome;
+  open_.resolve(stores_, [&](std::string_view key, const auto& record, uint32_t partition) {
+    return (outcome = add(key, record, partition)).has_value();
   });
-  for (const auto& [key, kept] : intents_) {
-    const storage::RecordView intent = *storage::RecordView::parse(kept.encoded);
-    const auto found = decisions_.find(storage::decision_key_of(intent));
-    std::optional<std::string_view> decision;
-    if (found != decisions_.end()) decision = found->second;
-    std::string value;
-    if (Outcome added = add(key, storage::resolved(key, intent, decision, value), kept.partition);
-        !added)
-      return added;
-  }
-  return {};
+  return outcome;
 }
 
 StoredKeys::Outcome StoredKeys::visit(std::string_view key, const storage::RecordView& record,

@@ -10,12 +10,13 @@
 #include <string>
 #include <string_view>
 
+#include "storage/open_transactions.h"
 #include "storage/tree/pages.h"
 
 namespace torc::ctl {
 
 // The record under a key of the engine; empty if the store lacks it, or cannot read it.
-using RecordLookup = std::function<std::string(const std::string& engine_key)>;
+using storage::RecordLookup;
 
 class StoredPages final : public storage::PageSource {
  public:

@@ -30,17 +30,17 @@ using RoundId = uint64_t;
 
 enum class Verb : uint8_t {
   kRead,
-  kAsk,      // for a promise, and what is stored
-  kRenew,    // the lock of a promise; not answered
-  kRelease,  // likewise
-  kNotice,   // releases: the intent of this ballot has committed; not answered
-  kCheck,    // releases, and is refused if a store would be
+  kAsk,         // for a promise, and what is stored
+  kRenew,       // the lock of a promise; not answered
+  kRelease,     // likewise
+  kNotice,      // releases: the intent of this ballot has committed; not answered
+  kCheck,       // releases, and is refused if a store would be
   kIsReplaced,  // is refused unless there was a notice of a later intent
-  kStore,    // obeys the promise
-  kIntend,   // the same, and keeps the lock for another lease
-  kSettle,   // obeys the promise, and changes nothing, so it may use the disk's reserve
-  kWeak,     // passes any promise: the last writer wins
-  kRepair,   // passes any promise: a majority holds the record
+  kStore,       // obeys the promise
+  kIntend,      // the same, and keeps the lock for another lease
+  kSettle,      // obeys the promise, and changes nothing, so it may use the disk's reserve
+  kWeak,        // passes any promise: the last writer wins
+  kRepair,      // passes any promise: a majority holds the record
 };
 constexpr bool carries_record(Verb verb) {
   return verb >= Verb::kStore;

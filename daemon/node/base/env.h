@@ -49,6 +49,9 @@ class Env {
   // Once for each request, and for each message to a subscriber (MessageReply).
   virtual void answer(RequestId request, Reply reply) = 0;
   virtual uint64_t random() = 0;
+  // A small record, if storage has it in memory; else nothing. It may be out of date, so it is only
+  // good for a guess. Also called from jobs.
+  virtual std::string peek(uint32_t /*partition*/, std::string_view /*key*/) { return {}; }
 
   // From now on, frames carry this cluster id and frames of other clusters are refused.
   virtual void set_cluster(uint64_t cluster_id) = 0;

@@ -30,9 +30,18 @@ std::optional<Instant> Parcels::moved_at(const Address& peer, uint64_t operation
   return at->second.moved_at;
 }
 
-// If the peer lives, its offers come again.
+// If the peer lives, its offers come again. It cannot know that pieces were lost.
 void Parcels::on_peer_lost(const Address& peer) {
-  if (const auto at = peers_.find(peer); at != peers_.end()) at->second.in.clear();
+  const auto at = peers_.find(peer);
+  if (at == peers_.end()) return;
+  at->second.in.clear();
+  for (auto& [id, parcel] : at->second.out) {
+    if (parcel.offer.may_lack_pieces()) continue;
+    parcel.offer.set_may_lack_pieces(true);
+    pb::Envelope message;
+    *message.mutable_parcel_offer() = parcel.offer;
+    runtime_.send(peer, Channel::kStream, message);
+  }
 }
 
 void Parcels::on_deadline(uint64_t /*cookie*/) {
@@ -81,6 +90,8 @@ void Parcels::offer(const Address& to, const pb::Envelope& message, Permit permi
 void Parcels::send_offer(const Address& to, const Outgoing& parcel) {
   pb::Envelope message;
   *message.mutable_parcel_offer() = parcel.offer;
+  // Only once, or a slow link would carry the pieces many times.
+  message.mutable_parcel_offer()->clear_may_lack_pieces();
   runtime_.send(to, Channel::kStream, message);
 }
 
@@ -107,6 +118,7 @@ void Parcels::on_pull(const pb::Envelope& message) {
   if (asked.has_moved()) peer->second.moved_at = runtime_.now.at;
   if (asked.offset() >= parcel.bytes.size()) return withdraw(peer->second, asked.id());
   if (asked.bytes() == 0) return;
+  parcel.offer.clear_may_lack_pieces();
   piece.set_offset(asked.offset());
   piece.mutable_bytes()->assign(parcel.bytes, asked.offset(), asked.bytes());
   runtime_.send(to, Channel::kBulk, answer);
@@ -137,6 +149,10 @@ void Parcels::on_offer(const pb::Envelope& message, bool is_wanted) {
   if (!is_wanted) {
     send_pull(from, offer.id(), parcel.size, 0);
     peer.in.erase(at);
+    return pull(from, peer);
+  }
+  if (offer.may_lack_pieces() && parcel.asked > parcel.bytes.size()) {
+    parcel.asked = parcel.bytes.size();
     return pull(from, peer);
   }
   if (!is_new) return send_pull(from, offer.id(), 0, 0);

@@ -48,21 +48,21 @@ enum class Rule : uint8_t {
   // Of garbage (storage/garbage.h):
   kPreferBytes,  // of one value, a reader takes the copy that has not shed its bytes
   // Of transactions (coordinator/README.md):
-  kValidateWritten,  // a transaction commits only once all its intents are stored
-  kValidateRead,     // and after that, the promises of the keys that it has only read still stand
-  kWaitForDecision,  // whoever meets an intent goes by its decision
-  kAbortIsWritten,   // a transaction counts as aborted once a fence keeps its commit out
-  kKeepDecision,     // a decision stays until all its intents are resolved
-  kReadTwice,        // reads that are not steady are one moment if a second look finds the same
-  kIntendRead,  // in a commit of one sync, a key that was only read has an intent, too
+  kValidateWritten,   // a transaction commits only once all its intents are stored
+  kValidateRead,      // and after that, the promises of the keys that it has only read still stand
+  kWaitForDecision,   // whoever meets an intent goes by its decision
+  kAbortIsWritten,    // a transaction counts as aborted once a fence keeps its commit out
+  kKeepDecision,      // a decision stays until all its intents are resolved
+  kReadTwice,         // reads that are not steady are one moment if a second look finds the same
+  kIntendRead,        // in a commit of one sync, a key that was only read has an intent, too
   kRecoverByIntents,  // an undecided transaction whose keys all have their intents has committed
-  kFenceEach,  // an intent that recovery has found stays
+  kFenceEach,         // an intent that recovery has found stays
   kAbortIsDecided,  // a transaction whose intent was refused runs again only behind a stored abort
   kProveCommit,  // a record that replaces an intent on the word of a notice names the transaction
-  kKeepProof,  // and so do its successors, until the decision is stored
+  kKeepProof,    // and so do its successors, until the decision is stored
   kDecideThenResolve,  // an intent is resolved only after its decision is stored
-  kDecideUnderWeak,  // a weak write spreads over a lock only once its decisions are stored
-  kDecideAfterFlush,  // whoever learns a decision knows the flushes that its recovery has met
+  kDecideUnderWeak,    // a weak write spreads over a lock only once its decisions are stored
+  kDecideAfterFlush,   // whoever learns a decision knows the flushes that its recovery has met
   // Of large collections (coordinator/README.md):
   kPagesFirst,        // pages are on a majority before the root that names them is stored
   kCheckpointAgreed,  // a checkpoint begins only from a root that a majority holds

@@ -5,6 +5,7 @@
 #include <cassert>
 #include <utility>
 
+#include "daemon/node/base/owners.h"
 #include "daemon/node/coordinator/coordinator.h"
 #include "storage/placed_keys.h"
 
@@ -76,9 +77,10 @@ void Batch::set_terms() {
     Row& row = rows_[command.row];
     // A blind write needs no record, and any other SET or DEL only its head.
     const bool is_blind = command.is_blind() && (past.sent.empty() || mode == Mode::kWeak);
-    row.wanted = std::max(row.wanted, is_blind || mode == Mode::kWeak       ? Wanted::kIfTyped
-                                      : command.as<PutRequest>() != nullptr || look() != nullptr ? Wanted::kHead
-                                                                            : Wanted::kWhole);
+    row.wanted = std::max(row.wanted, is_blind || mode == Mode::kWeak ? Wanted::kIfTyped
+                                      : command.as<PutRequest>() != nullptr || look() != nullptr
+                                          ? Wanted::kHead
+                                          : Wanted::kWhole);
     row.may_retry |= !command.is_blind();
     if (const auto* const get = command.as<GetRequest>(); get != nullptr && mode == Mode::kRead) {
       row.payer = get->bytes_max != 0 ? Row::Payer::kClient : Row::Payer::kNobody;
@@ -177,6 +179,13 @@ Task<bool> Batch::run() {
   run_.rules = runtime_.config.rules;
   run_.limits = runtime_.config.tree;
   if (is_transaction_) run_.take_one_time(context_.expiry.now_ms());
+  if (locks_keys()) {
+    run_.peek = [view = context_.cluster.view, self = context_.cluster.self,
+                 &env = runtime_.env](std::string_view key) {
+      const uint32_t partition = view->partition_of(key);
+      return contains(view->owners(partition), self) ? env.peek(partition, key) : std::string();
+    };
+  }
   if (locks_keys() && !rows_.empty()) {
     run_.decision = storage::decision_key(rows_.front().round.partition(), rows_.front().ballot);
     // The list of its keys may be refused by a floor at each try.
@@ -299,6 +308,7 @@ Task<> Batch::store() {
 
   // All keys are held now. That is the moment of a pipeline's commands.
   stage_ = Stage::kStoring;
+  rounds_.call_riders();
   const bool is_held = rounds_.terms.holds && rows_.size() > 1;
   rounds_.terms.is_ordered |= is_held;
   rounds_.terms.has_sent = true;

@@ -82,8 +82,8 @@ class Batch {
     kRunning,
     kStoring,    // records, each of which counts for its commands
     kIntending,  // intents, which count for nothing yet
-    kStaging,  // intents, which are a commit once all are stored
-    kDeciding,  // nobody here knows the outcome
+    kStaging,    // intents, which are a commit once all are stored
+    kDeciding,   // nobody here knows the outcome
     kResolving,
     kEnded,
   };
@@ -118,7 +118,7 @@ class Batch {
   Task<bool> resolve();
   Task<bool> resolve_passed();
   Task<> delete_decision();
-  Task<> next_tick();
+  Task<> await_company();
 
   // ---- What the owners' records say (batch_records.cc)
   void judge_read(Row& row);
@@ -203,7 +203,7 @@ class Batch {
   Instant extended_until_{};  // the deadline, by executions
 
   std::map<std::string, bool> undecided_;  // their keys, and whether they are known to commit
-  size_t undecided_row_ = 0;  // the last one that has met one
+  size_t undecided_row_ = 0;               // the last one that has met one
   bool has_recovered_ = false;
 
   // Of transactions:

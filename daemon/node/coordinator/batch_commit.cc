@@ -50,6 +50,7 @@ std::string Batch::intended_keys() const {
 // It has committed once its intents and the list of their keys are stored.
 Task<> Batch::commit_at_once() {
   stage_ = Stage::kStaging;
+  rounds_.call_riders();
   const size_t keys = rows_.size();
   rows_.emplace_back(context_.links, run_.decision);
   const auto begin = [&](Row& row) {
@@ -75,7 +76,7 @@ Task<> Batch::commit_at_once() {
     stage_ = Stage::kResolving;
     for (Row& row : rows_) rounds_.notice(row);
     answer_all();
-    co_await next_tick();
+    co_await await_company();
     const bool resolves_early = !runtime_.keeps(Rule::kDecideThenResolve);
     if (resolves_early) co_await resolve();
     if (co_await decide(true)) co_await finish();
@@ -106,7 +107,7 @@ Task<> Batch::commit_in_turn() {
   const auto begin = [&](Row& row) {
     if (commands.empty()) return;
     // Without intents the moment is that of the last ask.
-    !has_intents && key_of(row).record.empty() ? check(row) : intend(row);
+    !has_intents&& key_of(row).record.empty() ? check(row) : intend(row);
   };
   const auto validate = [&](Row& row) {
     if (!commands.empty() && !key_of(row).is_intent && runtime_.keeps(Rule::kValidateRead))
@@ -171,7 +172,7 @@ Task<bool> Batch::decide(bool commits) {
 Task<> Batch::finish() {
   assert(has_committed_ || commands.empty());
   stage_ = Stage::kResolving;
-  if (has_noticed_) co_await next_tick();
+  if (has_noticed_) co_await await_company();
   bool is_resolved = co_await resolve();
   if (std::ranges::any_of(run_.keys, &KeyRun::is_intent)) is_resolved &= co_await resolve_passed();
   is_resolved ? answer_all() : fail(unresolved_error());
@@ -218,7 +219,7 @@ Task<bool> Batch::resolve() {
 // If a later intent has committed, the key is its coordinator's to clear. Else it is rewritten.
 Task<bool> Batch::resolve_passed() {
   if (!has_committed_) context_.note(run_.decision, std::nullopt);
-  if (has_noticed_) co_await next_tick();
+  if (has_noticed_) co_await await_company();
   bool is_resolved = true;
   const auto rewrite_key = [this](Row& row) {
     Command command = rewrite(row.key);
@@ -240,7 +241,7 @@ Task<bool> Batch::resolve_passed() {
 
 // Under its own ballot, at which a deletion wins.
 Task<> Batch::delete_decision() {
-  if (has_noticed_) co_await next_tick();
+  if (has_noticed_) co_await await_company();
   Rounds rounds(context_);
   rounds.rows.emplace_back(context_.links, run_.decision);
   const auto begin = [&](Row& row) {
@@ -253,11 +254,14 @@ Task<> Batch::delete_decision() {
   });
 }
 
-// The steps that nobody waits for share their syncs, so the next commit seldom stands behind one.
-Task<> Batch::next_tick() {
+// A sync of its own would make the next write wait. So the steps that no client waits for gather,
+// and go with a store that one does wait for.
+Task<> Batch::await_company() {
   constexpr Duration kTick = std::chrono::milliseconds(4);
   resolving_until_ = now() + kPatience;
   co_await rounds_.pause(kTick - now().time_since_epoch() % kTick);
+  const Round& round = rows_.front().round;
+  co_await rounds_.ride_along(patience_for(2 * round.usual(&Link::store_limit, round.reachable())));
 }
 
 }  // namespace torc::node

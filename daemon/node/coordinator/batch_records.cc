@@ -22,7 +22,8 @@ bool rules_out_hold(const Row& row, ReplicaSet holders) {
 
 // Then a majority has stored it, whatever the others have sent.
 bool is_noticed(const Row& row, const storage::RecordView& record) {
-  return row.heard.noticed == record.version.hlc && !record.lock.empty() && !record.version.node.value;
+  return row.heard.noticed == record.version.hlc && !record.lock.empty() &&
+         !record.version.node.value;
 }
 
 // As in KeyRun.

@@ -54,8 +54,8 @@ struct Command {
 
   RequestId id = 0;
   Instant deadline{};
-  std::variant<GetRequest, PutRequest, CausalPutRequest, AtomicRequest, HealRequest,
-               DecideRequest, LookRequest, SharedTransaction>
+  std::variant<GetRequest, PutRequest, CausalPutRequest, AtomicRequest, HealRequest, DecideRequest,
+               LookRequest, SharedTransaction>
       request;
   Rewrite rewrite = Rewrite::kNone;
   Sharing sharing = Sharing::kSameKeys;

@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "daemon/node/base/disk_state.h"
 #include "daemon/node/base/missed_writes.h"
@@ -47,6 +48,7 @@ struct CoordinatorContext {
   Scheduler scheduler{};
   // By RoundId. These begin at random, so that a reply from before a restart matches none.
   SlotTable<OpenRow, 20, 63> open_rows{runtime.env.random()};
+  std::vector<Rounds*> riders{};  // see Rounds::ride_along()
   uint32_t doubts = 0;           // changes when this daemon's disk counts no more, or again
   size_t transaction_bytes = 0;  // of the records that transactions have read
   std::map<std::string, Decision> decisions{};  // some that are known, by their key

@@ -147,7 +147,8 @@ Mode Coordinator::mode_of(const Command& command) const {
     const auto is_watched = [](const auto& key) { return key.watch.is_watched(); };
     const bool writes =
         !only_reads(request->command) || std::ranges::any_of(request->keys, is_watched);
-    return writes && !request->keys.empty() ? Mode::kWrite : Mode::kRead;
+    return writes && (!request->keys.empty() || has_script(request->command)) ? Mode::kWrite
+                                                                              : Mode::kRead;
   }
   if (command.steps() != nullptr) return only_reads(*command.steps()) ? Mode::kRead : Mode::kWrite;
   const bool needs_no_record =
@@ -195,7 +196,8 @@ void Coordinator::enter(std::vector<Command> commands, Mode mode, Batch::Past pa
   for (uint32_t i = 0; i < batch.commands.size(); ++i)
     batch.commands[i].row = mode == Mode::kRead ? i : 0;
   // The first in the line may wait for a look.
-  if (mode == Mode::kWrite && !batch.is_heal() && batch.look() == nullptr) enter_lines(batch, ahead);
+  if (mode == Mode::kWrite && !batch.is_heal() && batch.look() == nullptr)
+    enter_lines(batch, ahead);
   batch.behind == 0 ? make_ready(batch) : batch.wait();
 }
 

@@ -47,6 +47,7 @@ Keyspace run_steps(const pb::AtomicCommand& command, std::span<Key> keys, uint64
                     .is_hurried = !effort.may_take_long};
   keyspace.pages = &effort.pages;
   keyspace.limits = run.limits;
+  keyspace.guess = effort.guess ? &effort.guess : nullptr;
   reply.outcome = apply(command, keyspace);
   effort.work += keyspace.work;
   effort.answer_bytes += keyspace.answer_bytes();
@@ -245,8 +246,9 @@ Outcome Draft::decide(const DecideRequest& request) {
                                  : storage::is_undecided(key_.name, record_.value);
   must_store_ |= is_open || is_absent;
   if (is_open && request.commits) {
-    set(is_absent ? std::string_view(request.keys) : record_.value.substr(storage::kUndecidedMark.size()), 0,
-        ValueType::kString);
+    set(is_absent ? std::string_view(request.keys)
+                  : record_.value.substr(storage::kUndecidedMark.size()),
+        0, ValueType::kString);
     log_.base = ballot;
   } else if (is_open) {
     remove();

@@ -19,6 +19,14 @@ struct Effort {
   bool may_take_long;
   uint64_t work = 0;
   size_t answer_bytes = 0;
+  Guess guess{};  // at the keys that a transaction has not named
+
+  // The commands that follow wait for the next batch.
+  bool has_done_enough() const {
+    constexpr size_t kAnswerBytesMax = 256 << 10;
+    return answer_bytes > kAnswerBytesMax || pages.has_used_enough() ||
+           work > (may_take_long ? kWorkMax : kQuickWorkMax);
+  }
 };
 
 class Draft {

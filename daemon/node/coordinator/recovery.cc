@@ -43,14 +43,16 @@ void Recovery::look_at(const std::string& name, std::string_view keys) {
     return propose(name, false);
   const auto looks = std::make_shared<Looks>(listed.size());
   for (const std::string_view key : listed) {
-    context_.run({.request = LookRequest{std::string(key), name}}, [this, name, looks](Reply& reply) {
-      if (looks->has_missed) return;
-      const auto* const found = std::get_if<IntegerReply>(&reply);
-      looks->has_missed = found != nullptr && found->value == 0;
-      if (looks->has_missed) return propose(name, false);
-      if (found == nullptr) looks->error = std::move(reply);
-      if (--looks->awaited == 0) looks->error ? end(name, *looks->error) : propose(name, true);
-    });
+    context_.run({.request = LookRequest{std::string(key), name}},
+                 [this, name, looks](Reply& reply) {
+                   if (looks->has_missed) return;
+                   const auto* const found = std::get_if<IntegerReply>(&reply);
+                   looks->has_missed = found != nullptr && found->value == 0;
+                   if (looks->has_missed) return propose(name, false);
+                   if (found == nullptr) looks->error = std::move(reply);
+                   if (--looks->awaited == 0)
+                     looks->error ? end(name, *looks->error) : propose(name, true);
+                 });
   }
 }
 

@@ -14,6 +14,7 @@ Rounds::~Rounds() {
     if (rows[i].is_open()) context_.open_rows.erase(rows[i].id);
   }
   runtime_.deadlines.cancel(timer_);
+  if (is_rider_) std::erase(context_.riders, this);
 }
 
 // ---- From round to round
@@ -284,6 +285,22 @@ void Rounds::on_peer_lost(Row& row, const Address& peer) {
 Task<> Rounds::pause(Duration duration) {
   wake_at(paused_until_ = now() + duration);
   while (now() < paused_until_) co_await signal_;
+}
+
+Task<> Rounds::ride_along(Duration longest) {
+  is_rider_ = true;
+  context_.riders.push_back(this);
+  co_await pause(longest);
+  if (std::exchange(is_rider_, false)) std::erase(context_.riders, this);
+}
+
+void Rounds::call_riders() {
+  for (Rounds* const rider : context_.riders) {
+    rider->is_rider_ = false;
+    rider->paused_until_ = {};
+    rider->signal_.raise();
+  }
+  context_.riders.clear();
 }
 
 // Only ever earlier, so most batches set the timer once.

@@ -52,7 +52,7 @@ struct Row {
   bool is_late = false;  // the owners have had their usual time
   uint32_t tries = 0;
   uint32_t awaited_replies = 0;  // while it is parked
-  uint32_t doubts = 0;  // as in the context
+  uint32_t doubts = 0;           // as in the context
   Instant sent_at{};
   Instant wake_at{};
   Duration retry_delay{};
@@ -69,7 +69,7 @@ struct Row {
     uint64_t closed_highest = 0;
     uint64_t floor_lowest = UINT64_MAX;
     uint64_t time_lowest = UINT64_MAX;  // none knows the time
-    uint64_t noticed = 0;  // the newest intent of which one has a notice
+    uint64_t noticed = 0;               // the newest intent of which one has a notice
     ReplicaSet unsteady = 0;            // as their ReplyHead says
     ReplicaSet restarted = 0;           // as their BatchReply says
   } heard{};
@@ -144,6 +144,9 @@ class Rounds final : public Part {
     }
   }
   Task<> pause(Duration duration);
+  // Pauses until another calls the riders, so that their stores share a message and a sync.
+  Task<> ride_along(Duration longest);
+  void call_riders();
 
   // ---- These open a row
 
@@ -241,6 +244,7 @@ class Rounds final : public Part {
   size_t looked_at_ = 0;  // of these
   Instant renew_at_ = kNever;
   Instant paused_until_{};
+  bool is_rider_ = false;
   Instant timer_at_ = kNever;
   Deadlines::Handle timer_ = 0;
 };

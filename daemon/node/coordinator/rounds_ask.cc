@@ -137,9 +137,9 @@ void Rounds::take_record(Row& row, uint32_t owner, const ReplyHead& head, std::s
   row.round.answered |= bit;
   Row::Heard& heard = row.heard;
   if (head.is_noticed != 0) {
- const auto intent = storage::RecordView::parse(record).value_or(storage::RecordView());
+    const auto intent = storage::RecordView::parse(record).value_or(storage::RecordView());
     heard.noticed = std::max(heard.noticed, intent.version.hlc);
-}
+  }
   if (head.is_unsteady != 0) heard.unsteady |= bit;
   if (reply.may_lack_holds() && runtime_.keeps(Rule::kDoubtRestarted)) heard.restarted |= bit;
   heard.closed_lowest = std::min(heard.closed_lowest, reply.closed());

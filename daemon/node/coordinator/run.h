@@ -3,6 +3,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <span>
@@ -13,6 +16,7 @@
 #include "daemon/node/coordinator/command.h"
 #include "daemon/node/coordinator/copies.h"
 #include "daemon/node/coordinator/page_set.h"
+#include "daemon/node/values/keyspace.h"
 #include "storage/intent.h"
 
 namespace torc::node {
@@ -22,9 +26,9 @@ struct KeyRun {
   std::string name{};
 
   // ---- What its owners have told
-  Copy base{};                 // without its lock
+  Copy base{};  // without its lock
   bool had_lock = false;
-  storage::Proofs proofs{};  // that the next record must have
+  storage::Proofs proofs{};    // that the next record must have
   storage::Version ballot{};   // zero: the commands only read
   bool is_blind = false;       // nothing was read
   bool must_store = false;     // also if nothing changes
@@ -44,6 +48,18 @@ struct KeyRun {
   uint64_t alive_until = 0;       // as in RequestHead
 };
 
+// What transactions have made of their keys, of which some were only guessed. It counts, without
+// another run, if the owners then tell the same.
+struct Trial {
+  struct Change {
+    AtomicState before;
+    std::optional<AtomicState> after{};  // none: it is not written
+  };
+  std::map<std::string, Change, std::less<>> keys{};
+  std::vector<Outcome> outcomes{};
+  uint64_t past_ms = 0;
+};
+
 struct Run {
   // What it lacks. Then it is void, and is done again when that is there.
   enum class Need : uint8_t { kNothing, kValue, kTime, kThread, kPages, kKeys };
@@ -57,14 +73,16 @@ struct Run {
   std::optional<uint64_t> begin_ms{};  // as ExpiryClock tells
   RuleSet rules{};
   storage::TreeLimits limits{};
-  std::string decision{};  // of transactions: its key
+  std::string decision{};           // of transactions: its key
   bool may_commit_at_once = false;  // by their level
   // Of each transaction: the keys that it has used in some run without having named them.
   std::vector<std::set<std::string, std::less<>>> unnamed{};
+  std::function<std::string(std::string_view key)> peek{};  // as in Env, for such keys
+  std::unique_ptr<Trial> trial{};
 
   Need need = Need::kNothing;
   std::vector<Outcome> outcomes{};    // of the first commands; of all unless it may stop early
-  bool commits_at_once = false;  // transactions do, once all their keys have their intents
+  bool commits_at_once = false;       // transactions do, once all their keys have their intents
   std::string warning{};              // for the log
   std::optional<ErrorReply> error{};  // of all commands; nothing may be stored
 

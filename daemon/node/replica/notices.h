@@ -1,6 +1,6 @@
-// Notices: for some keys the newest intent that is known to have committed. They are in memory only,
-// and any may be forgotten: whoever needs one that is lost recovers the transaction. Pure; used by
-// the Replica.
+// Notices: for some keys the newest intent that is known to have committed. They are in memory
+// only, and any may be forgotten: whoever needs one that is lost recovers the transaction. Pure;
+// used by the Replica.
 #pragma once
 
 #include <algorithm>

@@ -152,7 +152,7 @@ void Reader::answer(const Question& head, std::string_view record, size_t bytes,
   answers.add({.round = head.round,
                .record_bytes = static_cast<uint32_t>(bytes),
                .is_unsteady = static_cast<uint8_t>(is_unsteady),
- .is_noticed = static_cast<uint8_t>(is_noticed)},
+               .is_noticed = static_cast<uint8_t>(is_noticed)},
               record);
 }
 

@@ -39,7 +39,7 @@ class Reader final : public Part {
         ownership_(ownership),
         guard_(guard),
         promises_(promises),
- notices_(notices) {}
+        notices_(notices) {}
 
   // The holds of the last process are lost. Replies say so while their pipelines may still run.
   void on_restart() { restarted_at_ = runtime_.now.at; }

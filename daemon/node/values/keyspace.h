@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <span>
@@ -66,6 +67,8 @@ struct Key {
   std::string_view key_of_pages() const { return copied_from.value_or(name); }
 };
 
+using Guess = std::function<AtomicState(std::string_view key)>;
+
 struct Keyspace {
   // By name. A single one needs none: the steps of its batch name no other.
   std::span<Key> keys{};
@@ -90,8 +93,9 @@ struct Keyspace {
   storage::TreeLimits limits{};
   // A command has lacked a page, and has failed. What has come of the steps is void.
   bool lacks_pages = false;
-  // Likewise these keys, which stand here as absent ones (other_keys.h).
+  // Likewise these keys, which stand here as `guess` has them, or else as absent (other_keys.h).
   std::map<std::string, Key, std::less<>> lacking{};
+  const Guess* guess = nullptr;
 
   size_t answer_bytes() const { return (is_listing ? kListingBytesMax : kOutcomeBytesMax) - room; }
 

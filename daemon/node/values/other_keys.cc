@@ -27,8 +27,9 @@ std::string reach_key(Database database, std::string_view name, const Caller& ca
            " keys";
   }
   keyspace.work += name.size();  // which bounds their memory, too
-  auto& [kept, key] = *keyspace.lacking.try_emplace(std::move(stored)).first;
-  key.name = kept;
+  const auto [at, is_new] = keyspace.lacking.try_emplace(std::move(stored));
+  at->second.name = at->first;
+  if (is_new && keyspace.guess != nullptr) at->second.state = (*keyspace.guess)(at->first);
   return {};
 }
 

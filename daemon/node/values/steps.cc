@@ -166,13 +166,15 @@ pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace) {
   }
   for (pb::Publication& publication : keyspace.publications)
     *outcome.add_publications() = std::move(publication);
-  for (Key& key : keyspace.keys) {
+  const auto add_supply = [&outcome](Key& key) {
     const uint64_t elements = key.is_written && key.state.value ? take_supply(key) : 0;
-    if (elements == 0) continue;
+    if (elements == 0) return;
     pb::Supply& supply = *outcome.add_supplies();
     supply.set_key(std::string(key.name));
     supply.set_elements(elements);
-  }
+  };
+  std::ranges::for_each(keyspace.keys, add_supply);
+  for (auto& [name, key] : keyspace.lacking) add_supply(key);
   if (!keyspace.retry_words.empty()) outcome.set_retry_words(std::move(keyspace.retry_words));
   return outcome;
 }

@@ -19,7 +19,8 @@ constexpr storage::Version kVersion{2, {1}};
 constexpr storage::RecordView kAbsent{.version = kVersion, .tombstone = true};
 
 // A transaction has made one key, and deleted another.
-void check_outcome(const Records& records, bool is_committed, std::span<const RecordLookup> stores = {}) {
+void check_outcome(const Records& records, bool is_committed,
+                   std::span<const RecordLookup> stores = {}) {
   Records found;
   const BackupReader::Visitor visitor = [&](const BackupKey& key) -> StoredKeys::Outcome {
     found.emplace(key.key, key.values.front());
@@ -37,8 +38,7 @@ TEST_CASE("stored keys: an intent has its new value only if the transaction has 
   const storage::RecordView old{.version = kVersion, .value = "old"};
   Records records{
       {"made", storage::encode_intent(&kAbsent, {.version = kVersion, .value = "new"}, decision)},
-      {"deleted",
-       storage::encode_intent(&old, kAbsent, decision)}};
+      {"deleted", storage::encode_intent(&old, kAbsent, decision)}};
   check_outcome(records, false);
   records[decision] = storage::encode(kAbsent);
   check_outcome(records, false);

@@ -1,0 +1,254 @@
+#include "daemon/node/coordinator/run_transactions.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "daemon/node/values/steps.h"
+#include "storage/intent.h"
+
+namespace torc::node {
+namespace {
+
+using Need = Run::Need;
+
+// An intent is likely to commit. The pages of a root that is out of date may be gone.
+AtomicState state_of_peek(std::string_view key, std::string_view encoded, uint64_t past_ms) {
+  storage::RecordView record = storage::RecordView::parse(encoded).value_or(storage::RecordView());
+  std::string bytes;
+  if (!record.lock.empty()) record = storage::resolved(key, record, "", bytes);
+  if (record.tombstone || !record.is_live(past_ms) ||
+      (storage::is_collection(record.type) && storage::is_root(record.value))) {
+    return {};
+  }
+  return {std::string(record.value), record.expiry_ms, record.type};
+}
+
+// The keys of transactions while these change them.
+class Transactions {
+ public:
+  Transactions(std::span<Draft> drafts, Effort& effort, Run& run)
+      : drafts_(drafts), effort_(effort), run_(run) {
+    keys_.reserve(drafts.size());
+    for (Draft& draft : drafts) {
+      draft.checkpoint();
+      keys_.push_back(draft.key());
+    }
+    if (run.peek) effort.guess = [this](std::string_view name) { return guess(name); };
+  }
+
+  void run(std::span<const Command> commands) {
+    if (is_void()) return;
+    if (const std::unique_ptr<Trial> trial = std::move(run_.trial); !trial || !take(*trial, commands))
+      run_each(commands);
+    // Only now, so that all have named the pages and keys that they lack.
+    if (is_void()) return;
+    if (guessed_.empty() && can_count_) return make_intents();
+    run_.need = Need::kKeys;
+    if (can_count_) keep_trial();
+  }
+
+ private:
+  bool is_void() const { return run_.error || run_.need != Need::kNothing || lacks_pages_; }
+
+  void run_each(std::span<const Command> commands) {
+    if (!effort_.may_take_long && needs_thread(commands, run_)) run_.need = Need::kThread;
+    run_.unnamed.resize(commands.size());
+    for (size_t i = 0; i < commands.size() && run_.need == Need::kNothing; ++i) {
+      // One that needs room for its reply is to come again, before those of its pipeline.
+      if (i > 0 && (effort_.has_done_enough() || run_.outcomes.back().is_large())) break;
+      run_.outcomes.push_back({run_one(*commands[i].transaction(), run_.unnamed[i])});
+    }
+    if (effort_.pages.refuses_since({})) run_.error = too_many_pages();
+    lacks_pages_ = effort_.pages.lacks();
+  }
+
+  Reply run_one(const TransactionRequest& request, std::set<std::string, std::less<>>& unnamed) {
+    if (request.withdrawal.is_made()) return withdrawn_error();
+    AtomicReply reply;
+    places_.clear();
+    for (const TransactionRequest::Key& key : request.keys) {
+      const size_t place =
+          request.keys.size() == keys_.size() ? places_.size() : *place_of(key.name);
+      places_.push_back(place);
+      if (key.watch.is_watched() &&
+          (keys_[place].is_written || !drafts_[place].is_as_watched(key.watch))) {
+        reply.outcome.set_is_changed(true);
+        return reply;
+      }
+    }
+    for (const std::string& name : unnamed) {
+      if (const std::optional<size_t> place = place_of(name)) places_.push_back(*place);
+    }
+    if (!unnamed.empty()) std::ranges::sort(places_);
+    size_t elements = 0;
+    for (const size_t place : places_) {
+      const AtomicState& state = keys_[place].state;
+      if (state.type != ValueType::kString) elements += state.value->size();
+    }
+    if (!effort_.may_take_long && takes_long(request.command, elements)) {
+      run_.need = Need::kThread;
+      return {};
+    }
+    own_.clear();
+    for (const size_t place : places_) own_.push_back(std::move(keys_[place]));
+    Keyspace keyspace =
+        run_steps(request.command, own_, run_.past_ms, run_.knows_time, effort_, run_, reply);
+    for (size_t i = 0; i < own_.size(); ++i) keys_[places_[i]] = std::move(own_[i]);
+    if (!keyspace.lacking.empty()) take_unnamed(keyspace, reply.outcome, unnamed);
+    if (reply.outcome.refused_bytes() > 0) return LargeReply{reply.outcome.refused_bytes()};
+    return reply;
+  }
+
+  std::optional<size_t> place_of(std::string_view name) const {
+    const auto at = std::ranges::lower_bound(keys_, name, {}, &Key::name);
+    if (at == keys_.end() || at->name != name) return std::nullopt;
+    return at - keys_.begin();
+  }
+
+  // ---- Keys that a transaction has not named
+
+  // As the transactions before it have left the key.
+  AtomicState guess(std::string_view name) {
+    if (const std::optional<size_t> place = place_of(name)) {
+      can_count_ &= !keys_[*place].copied_from;
+      effort_.work += keys_[*place].state.value.transform(&std::string::size).value_or(0) / kBytesPerWork;
+      return keys_[*place].state;
+    }
+    auto at = guessed_.find(name);
+    if (at == guessed_.end()) {
+      const std::string record = peeked_bytes_ < kPeekedBytesMax ? run_.peek(name) : "";
+      peeked_bytes_ += record.size();
+      at = guessed_.emplace(name, Trial::Change{state_of_peek(name, record, run_.past_ms)}).first;
+    }
+    return at->second.after.value_or(at->second.before);
+  }
+
+  void take_unnamed(Keyspace& keyspace, const pb::AtomicOutcome& outcome,
+                    std::set<std::string, std::less<>>& unnamed) {
+    // A copy points at the name of its source.
+    const auto is_copy = [](const Key& key) { return key.copied_from.has_value(); };
+    const bool is_undone = outcome.steps().empty() || outcome.steps(0).aborts();
+    can_count_ &= keyspace.guess != nullptr;
+    for (const size_t place : places_) {
+      if (!is_copy(keys_[place]) || !keyspace.lacking.contains(*keys_[place].copied_from)) continue;
+      can_count_ = false;
+      keys_[place].state = {};
+      keys_[place].copied_from.reset();
+    }
+    for (auto& [name, key] : keyspace.lacking) {
+      unnamed.insert(name);
+      can_count_ &= !is_copy(key);
+      if (!key.is_written || is_undone || !can_count_) continue;
+      if (const std::optional<size_t> place = place_of(name)) {
+        keys_[*place].state = std::move(key.state);
+        keys_[*place].is_written = true;
+      } else {
+        guessed_.at(name).after = std::move(key.state);
+      }
+    }
+  }
+
+  void keep_trial() {
+    if (std::ranges::any_of(keys_, [](const Key& key) { return key.copied_from.has_value(); }))
+      return;
+    for (size_t i = 0; i < keys_.size(); ++i) {
+      Trial::Change change{drafts_[i].key().state};
+      if (keys_[i].is_written) change.after = std::move(keys_[i].state);
+      guessed_.emplace(keys_[i].name, std::move(change));
+    }
+    run_.trial =
+        std::make_unique<Trial>(std::move(guessed_), std::move(run_.outcomes), run_.past_ms);
+  }
+
+  // False: it has guessed wrong.
+  bool take(Trial& trial, std::span<const Command> commands) {
+    const auto is_right = [](const Key& key, const auto& tried) {
+      return key.name == tried.first && key.state == tried.second.before;
+    };
+    // A key may have been written meanwhile, with the value that it had.
+    const auto must_run = [](const Command& command) {
+      const TransactionRequest& request = *command.transaction();
+      return request.withdrawal.is_made() ||
+             std::ranges::any_of(request.keys, [](const auto& key) { return key.watch.is_watched(); });
+    };
+    if (trial.past_ms != run_.past_ms || !std::ranges::equal(keys_, trial.keys, is_right) ||
+        std::ranges::any_of(commands, must_run)) {
+      return false;
+    }
+    for (auto key = keys_.begin(); auto& [name, change] : trial.keys) {
+      key->is_written = change.after.has_value();
+      if (change.after) key->state = *std::move(change.after);
+      ++key;
+    }
+    run_.outcomes = std::move(trial.outcomes);
+    lacks_pages_ = effort_.pages.lacks();
+    return true;
+  }
+
+  // ---- Intents
+
+  void make_intents() {
+    run_.commits_at_once = run_.may_commit_at_once && can_commit_at_once();
+    const bool intends_reads = run_.commits_at_once && run_.rules.keeps(Rule::kIntendRead);
+    size_t bytes = 0;
+    for (size_t i = 0; i < keys_.size() && run_.need == Need::kNothing; ++i) {
+      if (keys_[i].is_written) {
+        drafts_[i].intend(std::move(keys_[i]));
+        bytes += drafts_[i].value_bytes();
+      } else {
+        intends_reads ? drafts_[i].intend_nothing() : drafts_[i].finish();
+      }
+    }
+    if (bytes > TransactionRequest::kBytesMax)
+      run_.error = too_large_error("write", TransactionRequest::kBytesMax);
+  }
+
+  // It would store each key that it has only read, and recovery looks at all. And the flush of one
+  // database must not abort what it has written in another.
+  bool can_commit_at_once() const {
+    constexpr size_t kKeysMax = 1024;
+    constexpr size_t kReadKeysMax = 32;  // beside two for each written one
+    constexpr size_t kBytesMax = 128 << 10;
+    const auto written = static_cast<size_t>(std::ranges::count_if(keys_, &Key::is_written));
+    if (written == 0 || keys_.size() > std::min(kKeysMax, kReadKeysMax + 3 * written)) return false;
+    size_t bytes = 0;
+    for (size_t i = 0; i < keys_.size(); ++i) {
+      if (storage::database_of(keys_[i].name) != storage::database_of(keys_[0].name)) return false;
+      bytes += keys_[i].name.size() + (keys_[i].is_written ? 0 : run_.keys[i].base.bytes);
+    }
+    return bytes <= kBytesMax;
+  }
+
+  static constexpr size_t kPeekedBytesMax = 4 << 20;
+
+  std::span<Draft> drafts_;
+  Effort& effort_;
+  Run& run_;
+  std::vector<Key> keys_;
+  bool lacks_pages_ = false;
+  decltype(Trial::keys) guessed_;  // those that are not among the keys
+  size_t peeked_bytes_ = 0;
+  bool can_count_ = true;  // if the guesses are right
+  // Of one transaction, which sees no other keys.
+  std::vector<size_t> places_;
+  std::vector<Key> own_;
+};
+
+}  // namespace
+
+bool needs_thread(std::span<const Command> commands, const Run& run) {
+  constexpr size_t kQuickKeysMax = 2048;
+  size_t script_bytes = 0;
+  for (const Command& command : run.trial ? commands.first(0) : commands) {
+    for (const pb::AtomicStep& step : command.steps()->steps())
+      script_bytes += step.script().size();
+  }
+  return run.keys.size() > kQuickKeysMax || kWorkPerScriptByte * script_bytes > kQuickWorkMax;
+}
+
+void run_transactions(std::span<const Command> commands, std::span<Draft> drafts, Effort& effort,
+                      Run& run) {
+  Transactions(drafts, effort, run).run(commands);
+}
+
+}  // namespace torc::node
