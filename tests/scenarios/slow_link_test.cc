@@ -158,8 +158,10 @@ TEST_CASE("slow link: under overload small requests pass, and it ends with its l
   CHECK(story.status_has(kSlowWords));
   story.run_for(seconds(5));
   story.network().config().stream_bytes_per_ms = 0;
-  CHECK(story.run_until([&] { return story.lag(0, 1) + story.lag(1, 0) < seconds(1); },
-                        seconds(600)));
+  for (size_t i = 1; i < story.size(); ++i) {
+    CHECK(story.run_until([&] { return story.lag(0, i) + story.lag(i, 0) < seconds(1); },
+                          seconds(600)));
+  }
   story.run_for(seconds(15));
   CHECK_FALSE(story.status_has(kSlowWords));
   story.settle();
