@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/intent.h"
 #include "storage/placed_keys.h"
 #include "tests/scenarios/transaction_story.h"
 #include "tests/sim/copies.h"
@@ -25,7 +26,8 @@ constexpr size_t kX = WriteStory::kX, kY = WriteStory::kY, kZ = WriteStory::kZ;
 // Its intents are no parcels.
 struct SmallStory : WriteStory {
   SmallStory()
-      : WriteStory({}, ClusterOptions().promise_slots, std::chrono::hours(1), node::kSmallBytesMax) {}
+      : WriteStory({}, ClusterOptions().promise_slots, std::chrono::hours(1),
+                   node::kSmallBytesMax) {}
 };
 
 node::Request increment_both() {
@@ -75,6 +77,15 @@ TEST_CASE("commit: busy keys are written once for each turn, and nothing is left
       return false;
     });
     go_on(i);
+  }
+  story.run_for(milliseconds(450));
+  for (const size_t owner : {kA, kB, kC}) {
+    const auto stored = story.node(owner).disk().read(
+        storage::data_key(story.newest_view()->partition_of("a"), "a"));
+    const storage::RecordView record = *storage::RecordView::parse(stored.value());
+    std::string unused;
+    const auto counted = record.lock.empty() ? record : storage::resolved("a", record, "", unused);
+    CHECK(std::stoul(std::string(counted.value)) > answered / 2);
   }
   story.run_for(seconds(1));
   CHECK(answered > 50);
@@ -127,7 +138,8 @@ TEST_CASE("commit rules: or one that a weak write hides") {
   check_needed(Rule::kDecideUnderWeak, {"OK, OK, new", "OK, OK, old"}, [](WriteStory& story) {
     const std::string done =
         story.await(stall(story, set_both("new"), [](size_t owner, const Entry& entry) {
-          return owner == kC || entry.head.verb == Verb::kSettle || entry.head.verb == Verb::kNotice;
+          return owner == kC || entry.head.verb == Verb::kSettle ||
+                 entry.head.verb == Verb::kNotice;
         }));
     story.crash(kX);
     auto weak = std::get<node::PutRequest>(put_request("b", "weak"));
@@ -139,7 +151,8 @@ TEST_CASE("commit rules: or one that a weak write hides") {
 
 // Only A has the intent on "b", and Y finds it there.
 WriteStory::Answer stall_at_minority(WriteStory& story, node::Request request) {
-  story.hold_if(kY, [](size_t owner, const Entry& entry) { return owner == kC && entry.key == "b"; });
+  story.hold_if(kY,
+                [](size_t owner, const Entry& entry) { return owner == kC && entry.key == "b"; });
   return stall(story, std::move(request), [](size_t owner, const Entry& entry) {
     return owner != kA && entry.head.verb == Verb::kIntend && entry.key == "b";
   });

@@ -129,6 +129,8 @@ class Batch {
   // False: some decisions must be stored first.
   bool take_proofs(Row& row, const storage::RecordView& locked, bool can_keep);
   Task<> await_decisions();
+  // Null: it is not known to be stored.
+  const CoordinatorContext::Decision* decision_of(const std::string& name) const;
   bool look_up_sent(const Row& row, const storage::RecordView& base);
   void take_time(const Row& row);
   void grant(Row& row, Copy& base);
@@ -204,7 +206,7 @@ class Batch {
 
   std::map<std::string, bool> undecided_;  // their keys, and whether they are known to commit
   size_t undecided_row_ = 0;               // the last one that has met one
-  bool has_recovered_ = false;
+  std::map<std::string, CoordinatorContext::Decision> decided_;  // by those waits
 
   // Of transactions:
   size_t busy_ = SIZE_MAX;  // the first row that another has locked
@@ -212,6 +214,7 @@ class Batch {
   bool has_changed_ = false;  // a key, during this look
   bool has_committed_ = false;
   bool has_noticed_ = false;
+  Duration usual_store_{};
   std::unique_ptr<ErrorReply> staging_error_;
   size_t read_bytes_ = 0;
   size_t needed_bytes_ = 0;  // of these

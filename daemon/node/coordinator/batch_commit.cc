@@ -6,6 +6,7 @@
 #include "daemon/node/base/key_log.h"
 #include "daemon/node/coordinator/coordinator.h"
 #include "storage/decision.h"
+#include "storage/hlc.h"
 #include "storage/intent.h"
 
 namespace torc::node {
@@ -28,6 +29,10 @@ Task<> Batch::commit() {
 
 void Batch::intend(Row& row) {
   KeyRun& key = key_of(row);
+  // A busy key is not resolved, so the owners that get no intents would fall behind.
+  constexpr uint64_t kLagMax = storage::Hlc::from_ms(100);
+  row.is_for_all =
+      !key.proofs.empty() && row.ballot.hlc / kLagMax != key.base.view().version.hlc / kLagMax;
   key.base = {};
   if (key.record.empty()) return;
   rounds_.store(row,
@@ -74,6 +79,8 @@ Task<> Batch::commit_at_once() {
   if (stage_ == Stage::kStaging) {
     has_committed_ = has_noticed_ = true;
     stage_ = Stage::kResolving;
+    const Round& round = rows_.front().round;
+    usual_store_ = round.usual(&Link::store_limit, round.answered);
     for (Row& row : rows_) rounds_.notice(row);
     answer_all();
     co_await await_company();
@@ -259,9 +266,9 @@ Task<> Batch::delete_decision() {
 Task<> Batch::await_company() {
   constexpr Duration kTick = std::chrono::milliseconds(4);
   resolving_until_ = now() + kPatience;
+  if (coordinator_.is_crowded()) co_return;
   co_await rounds_.pause(kTick - now().time_since_epoch() % kTick);
-  const Round& round = rows_.front().round;
-  co_await rounds_.ride_along(patience_for(2 * round.usual(&Link::store_limit, round.reachable())));
+  if (!coordinator_.is_crowded()) co_await rounds_.ride_along(patience_for(2 * usual_store_));
 }
 
 }  // namespace torc::node

@@ -203,7 +203,7 @@ void Batch::judge_promise(Row& row) {
   }
   // An owner that lacks an intent takes a weak write, which then hides it.
   Copy* const hidden = record.log == kWeakLog && runtime_.keeps(Rule::kDecideUnderWeak)
-                           ? row.copies.locked_under_weak()
+                           ? row.copies.locked_under_weak(row.round.majority())
                            : nullptr;
   if (look() != nullptr) {
     if (hidden == nullptr || !rounds_.hears_others(row))
@@ -225,7 +225,7 @@ void Batch::judge_promise(Row& row) {
   std::optional<Copy> unlocked;
   if (key.had_lock) {
     const std::string name = has_notice ? "" : storage::decision_key_of(record);
-    unlocked = resolved_copy(row.key, base, name.empty() ? "" : context_.decisions.at(name));
+    unlocked = resolved_copy(row.key, base, name.empty() ? "" : *decision_of(name));
     key.must_store = !name.empty();
   }
   if (!look_up_sent(row, unlocked ? unlocked->view() : record)) return;
@@ -245,9 +245,7 @@ void Batch::judge_promise(Row& row) {
 // This batch has the key's lock. So a transaction of which it has no notice has lost it.
 bool Batch::take_proofs(Row& row, const storage::RecordView& locked, bool can_keep) {
   constexpr size_t kProofsMax = 64;
-  const auto is_stored = [this](const std::string& name) {
-    return context_.decisions.contains(name);
-  };
+  const auto is_stored = [this](const std::string& name) { return decision_of(name) != nullptr; };
   storage::Proofs& proofs = key_of(row).proofs;
   if (runtime_.keeps(Rule::kKeepProof)) proofs = storage::proofs_of(locked);
   std::string name = storage::decision_key_of(locked);
@@ -261,7 +259,7 @@ bool Batch::take_proofs(Row& row, const storage::RecordView& locked, bool can_ke
   // Only once, since a busy key has new ones by then; but their coordinators see to these.
   const auto rewrites = [](const Command& one) { return one.rewrite != Command::Rewrite::kNone; };
   can_keep &= proofs.size() <= kProofsMax &&
-              (has_recovered_ || is_transaction_ || std::ranges::none_of(commands, rewrites));
+              (!decided_.empty() || is_transaction_ || std::ranges::none_of(commands, rewrites));
   if (!is_open && (can_keep || proofs.empty())) return true;
   for (const std::string& proof : can_keep ? storage::Proofs() : proofs) undecided_[proof] = true;
   undecided_row_ = rounds_.index_of(row);
@@ -270,7 +268,6 @@ bool Batch::take_proofs(Row& row, const storage::RecordView& locked, bool can_ke
 
 // Without locks, and then it asks anew.
 Task<> Batch::await_decisions() {
-  has_recovered_ = true;
   for (Row& row : rows_) forget(row);
   const auto undecided = std::exchange(undecided_, {});
   const InnerRequests::Then then = rounds_.park(rows_[undecided_row_], undecided.size());
@@ -280,6 +277,16 @@ Task<> Batch::await_decisions() {
     news == News::kEnough ? rounds_.close(row) : on_asked(row, news);
   };
   co_await rounds_.each([](Row&) {}, judge, rows_.size());
+  // The context may forget them before a large transaction has all its keys again.
+  for (const auto& [name, has_committed] : undecided) {
+    if (const auto* const decision = decision_of(name)) decided_.emplace(name, *decision);
+  }
+}
+
+const CoordinatorContext::Decision* Batch::decision_of(const std::string& name) const {
+  if (const auto own = decided_.find(name); own != decided_.end()) return &own->second;
+  const auto known = context_.decisions.find(name);
+  return known != context_.decisions.end() ? &known->second : nullptr;
 }
 
 // The promise keeps out an intent that is not there. One that a minority has is stored again.

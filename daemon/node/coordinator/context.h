@@ -49,8 +49,8 @@ struct CoordinatorContext {
   // By RoundId. These begin at random, so that a reply from before a restart matches none.
   SlotTable<OpenRow, 20, 63> open_rows{runtime.env.random()};
   std::vector<Rounds*> riders{};  // see Rounds::ride_along()
-  uint32_t doubts = 0;           // changes when this daemon's disk counts no more, or again
-  size_t transaction_bytes = 0;  // of the records that transactions have read
+  uint32_t doubts = 0;            // changes when this daemon's disk counts no more, or again
+  size_t transaction_bytes = 0;   // of the records that transactions have read
   std::map<std::string, Decision> decisions{};  // some that are known, by their key
   std::shared_ptr<PageCache> page_cache =
       std::make_shared<PageCache>(runtime.config.page_cache_bytes);

@@ -369,6 +369,10 @@ void Coordinator::on_ended(Batch& batch) {
   start_soon();
 }
 
+bool Coordinator::is_crowded() const {
+  return transaction_keys_ >= kTransactionKeysMax / 2;
+}
+
 bool Coordinator::follow_up() {
   const bool has_run = context_.scheduler.run();
   if (ended_.empty()) return has_run;

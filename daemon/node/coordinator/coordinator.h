@@ -61,6 +61,8 @@ class Coordinator final : public Part {
   void leave_lines(Batch& batch, size_t from);
   void on_answered(Command& command);
   void on_ended(Batch& batch);
+  // Further transactions may soon have to wait for those that run to end.
+  bool is_crowded() const;
 
  private:
   struct Line {

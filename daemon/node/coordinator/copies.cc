@@ -35,13 +35,18 @@ ReplicaSet Copies::absent() const {
   return owners;
 }
 
-Copy* Copies::locked_under_weak() {
+Copy* Copies::locked_under_weak(const Quorum& majority) {
   Copy* found = nullptr;
+  ReplicaSet weak = 0;
   for (Copy& copy : copies_) {
-    if (copy.view().log == kWeakLog) continue;
-    if (found == nullptr || storage::precedes(found->view(), copy.view())) found = &copy;
+    if (copy.view().log == kWeakLog) {
+      weak |= copy.holders;
+    } else if (found == nullptr || storage::precedes(found->view(), copy.view())) {
+      found = &copy;
+    }
   }
-  return found != nullptr && !found->view().lock.empty() ? found : nullptr;
+  const bool is_locked = found != nullptr && !found->view().lock.empty();
+  return is_locked && !majority.is_met_by(weak) ? found : nullptr;
 }
 
 Copy* Copies::held_by(const Quorum& quorum) {

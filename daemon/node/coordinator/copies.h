@@ -37,8 +37,9 @@ class Copies {
   // Those that have no record, or only a log of updates.
   ReplicaSet absent() const;
 
-  // The newest that is no weak write, if it has a lock; else null.
-  Copy* locked_under_weak();
+  // The newest that is no weak write, if it has a lock; else null. Also null if a majority has weak
+  // writes, which that lock would have kept out.
+  Copy* locked_under_weak(const Quorum& majority);
 
   // Both are valid until the next call.
   // Null if the quorum holds none.

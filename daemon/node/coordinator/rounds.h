@@ -87,6 +87,7 @@ struct Row {
   std::string record{};
   ReplicaSet promised = 0;  // had answered the ask
   ReplicaSet holders = 0;   // have the record already
+  bool is_for_all = false;  // an intent; else for the fastest majority
   bool had_value = false;   // as an owner has answered a weak deletion
 
   // ---- What a Batch notes

@@ -24,7 +24,7 @@ void Rounds::begin_storing(Row& row) {
   Round& round = row.round;
   row.stage = Stage::kStoring;
   row.store.round = row.id;
-  if (row.store.verb == Verb::kIntend) {
+  if (row.store.verb == Verb::kIntend && !row.is_for_all) {
     // The others get the resolved record, and the intent only if one of these is late.
     const ReplicaSet first = round.fastest(row.quorum);
     send_store(row, first);

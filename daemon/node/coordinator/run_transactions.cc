@@ -38,7 +38,8 @@ class Transactions {
 
   void run(std::span<const Command> commands) {
     if (is_void()) return;
-    if (const std::unique_ptr<Trial> trial = std::move(run_.trial); !trial || !take(*trial, commands))
+    if (const std::unique_ptr<Trial> trial = std::move(run_.trial);
+        !trial || !take(*trial, commands))
       run_each(commands);
     // Only now, so that all have named the pages and keys that they lack.
     if (is_void()) return;
@@ -111,7 +112,8 @@ class Transactions {
   AtomicState guess(std::string_view name) {
     if (const std::optional<size_t> place = place_of(name)) {
       can_count_ &= !keys_[*place].copied_from;
-      effort_.work += keys_[*place].state.value.transform(&std::string::size).value_or(0) / kBytesPerWork;
+      effort_.work +=
+          keys_[*place].state.value.transform(&std::string::size).value_or(0) / kBytesPerWork;
       return keys_[*place].state;
     }
     auto at = guessed_.find(name);
@@ -168,8 +170,9 @@ class Transactions {
     // A key may have been written meanwhile, with the value that it had.
     const auto must_run = [](const Command& command) {
       const TransactionRequest& request = *command.transaction();
-      return request.withdrawal.is_made() ||
-             std::ranges::any_of(request.keys, [](const auto& key) { return key.watch.is_watched(); });
+      return request.withdrawal.is_made() || std::ranges::any_of(request.keys, [](const auto& key) {
+               return key.watch.is_watched();
+             });
     };
     if (trial.past_ms != run_.past_ms || !std::ranges::equal(keys_, trial.keys, is_right) ||
         std::ranges::any_of(commands, must_run)) {
