@@ -25,7 +25,7 @@ constexpr std::string_view kFirstManifest = "MANIFEST-000001";
 
 // The format that this program writes. A store is given it when it is opened, which keeps earlier
 // releases out.
-constexpr uint32_t kFormat = 4;
+constexpr uint32_t kFormat = 5;
 // From this one on a store is read as it is. Format 1 is migrated first (format_migration.h).
 constexpr uint32_t kFormatReadableMin = 2;
 

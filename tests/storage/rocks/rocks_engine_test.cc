@@ -346,9 +346,11 @@ TEST_CASE("rocks engine: the directory says its format, and another one is refus
     std::ofstream(format, std::ios::trunc) << damaged;
     CHECK(open_code(temp.data()) == StatusCode::kCorruption);
   }
-  std::ofstream(format, std::ios::trunc) << "torc data format 2\n";
-  CHECK(open_code(temp.data()) == StatusCode::kOk);
-  CHECK(read_format(temp.data()).value() == kFormat);
+  for (uint32_t earlier = kFormatReadableMin; earlier < kFormat; ++earlier) {
+    REQUIRE(write_format(temp.data(), earlier).ok());
+    CHECK(open_code(temp.data()) == StatusCode::kOk);
+    CHECK(read_format(temp.data()).value() == kFormat);
+  }
 }
 
 TEST_CASE("rocks engine: a store that lost a part of itself is not taken for a new one") {
