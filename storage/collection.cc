@@ -8,6 +8,7 @@
 #include <cstring>
 #include <utility>
 
+#include "storage/field_lifetimes.h"
 #include "storage/tree/layout.h"
 #include "storage/tree/ordered_map.h"
 #include "storage/varint.h"
@@ -28,8 +29,12 @@ bool are_distinct(Elements names) {
 
 bool is_hash(const Elements& elements) {
   Elements fields;
-  for (size_t i = 0; i < elements.size(); i += 2) fields.push_back(elements[i]);
-  return elements.size() % 2 == 0 && are_distinct(std::move(fields));
+  for (size_t i = 0; i + 1 < elements.size(); i += 2) fields.push_back(elements[i]);
+  const bool has_expiries = elements.size() % 2 != 0;  // field_lifetimes.h
+  if (has_expiries &&
+      (fields.empty() || elements.back().size() != sizeof(uint64_t) * fields.size()))
+    return false;
+  return are_distinct(std::move(fields));
 }
 
 bool is_sorted_set(const Elements& elements) {
@@ -116,7 +121,8 @@ Status walk_collection(ValueType type, std::string_view key, std::string_view by
                        PageSource& pages,
                        const std::function<Status(std::vector<std::string> arguments)>& take) {
   if (!is_root(bytes)) {
-    if (!is_well_formed(type, bytes)) return {StatusCode::kCorruption, tree::kDamagedWords};
+    if (!is_well_formed(type, bytes) || carries_lifetimes(type, bytes))
+      return {StatusCode::kCorruption, tree::kDamagedWords};
     return take(arguments_for(type, bytes));
   }
   return tree::walk(
@@ -129,6 +135,7 @@ std::optional<std::string> flat_of(ValueType type, std::string_view key, std::st
   constexpr size_t kFrameBytesMax = 12;  // two lengths, or one and a score
   if (type == ValueType::kStream) return std::nullopt;
   tree::OrderedMap map(key, root, &pages);
+  if (map.lifetimes().count != 0) return flat_with_lifetimes(key, root, pages, bytes_max);
   const size_t size = type == ValueType::kSortedSet ? map.size() / 2 : map.size();
   const uint64_t content =
       tree::content_bytes(type, map.size(), map.key_bytes(), map.value_bytes());

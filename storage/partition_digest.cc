@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "storage/field_lifetimes.h"
 #include "storage/key_codec.h"
 #include "storage/placed_keys.h"
 #include "storage/reconcile.h"
@@ -53,6 +54,10 @@ void PartitionDigest::add(uint32_t position, std::string_view engine_key, std::s
       const Generation named{decode_data_key(engine_key)->partition, id, std::string(key)};
       note_leftover(leftovers, page_key(named, 0), kInUse);
     }
+    const tree::Lifetimes lifetimes = lifetimes_of(record);
+    const uint64_t due_ms = lifetimes.ended != 0 ? 1 : lifetimes.first_ms;
+    first_expiry_ms = std::min(first_expiry_ms, due_ms);
+    if (due_ms <= now_ms) note_leftover(leftovers, std::string(key), record.version.hlc);
   }
   if (is_garbage(record, mark)) {
     leaf.garbage += hash;

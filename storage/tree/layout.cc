@@ -19,6 +19,8 @@ namespace {
 constexpr size_t kHashBytes = 6;
 constexpr size_t kDigitBytes = 8;
 constexpr size_t kScoreKeyBytes = 1 + sizeof(double);
+constexpr std::string_view kByName = "\xff\xff\xff\xff\xff\xffn";
+constexpr std::string_view kByExpiry = "\xff\xff\xff\xff\xff\xfft";
 constexpr uint64_t kHighestBit = uint64_t{1} << 63;
 
 void append_sorting(std::string& out, uint64_t number, size_t bytes) {
@@ -46,8 +48,10 @@ uint64_t sorting_form(double score) {
   return (bits & kHighestBit) != 0 ? ~bits : bits | kHighestBit;
 }
 
-uint64_t hash_of_name(std::string_view name) {
-  return XXH3_64bits(name.data(), name.size()) % kNameHashEnd;
+// In a hash, the highest is left to lifetimes.
+uint64_t hash_of_name(ValueType type, std::string_view name) {
+  const uint64_t hash = XXH3_64bits(name.data(), name.size()) % kNameHashEnd;
+  return type == ValueType::kHash ? std::min(hash, kNameHashEnd - 2) : hash;
 }
 
 // Of a flat hash, set or sorted set. False if a name is there twice.
@@ -58,7 +62,7 @@ bool add_by_name(RootWriter& root, ValueType type, const Elements& elements) {
   std::vector<std::pair<uint64_t, size_t>> order;  // the hash of each name, and its place
   order.reserve(elements.size() / stride);
   for (size_t i = 0; i < elements.size(); i += stride)
-    order.emplace_back(hash_of_name(name_at(i)), i);
+    order.emplace_back(hash_of_name(type, name_at(i)), i);
   const auto precedes = [&](const auto& a, const auto& b) {
     return a.first != b.first ? a.first < b.first : name_at(a.second) < name_at(b.second);
   };
@@ -86,7 +90,7 @@ bool add_by_score(RootWriter& root, const Elements& elements) {
 }  // namespace
 
 std::string name_key(ValueType type, std::string_view name) {
-  return name_key_from(type, hash_of_name(name)).append(name);
+  return name_key_from(type, hash_of_name(type, name)).append(name);
 }
 
 std::string name_key_from(ValueType type, uint64_t hash) {
@@ -101,6 +105,34 @@ uint64_t hash_in(ValueType type, std::string_view key) {
 
 std::string_view name_in(ValueType type, std::string_view key) {
   return without_prefix(key, name_prefix(type).size() + kHashBytes);
+}
+
+std::string lifetime_key(std::string_view name_key) {
+  return std::string(kByName).append(name_key);
+}
+
+std::string expiry_key(uint64_t expiry_ms, std::string_view name_key) {
+  std::string key(kByExpiry);
+  append_sorting(key, expiry_ms, kDigitBytes);
+  return key.append(name_key);
+}
+
+uint64_t expiry_in_key(std::string_view expiry_key) {
+  return sorting_number(expiry_key, kByExpiry.size(), kDigitBytes);
+}
+
+std::string_view name_key_in(std::string_view key) {
+  return without_prefix(key, kByName.size() + (key.starts_with(kByExpiry) ? kDigitBytes : 0));
+}
+
+std::string expiry_value(uint64_t expiry_ms) {
+  std::string value;
+  append_fixed(value, expiry_ms);
+  return value;
+}
+
+uint64_t expiry_in_value(std::optional<std::string_view> value) {
+  return FixedReader(value.value_or("")).take<uint64_t>();
 }
 
 std::string score_key(const ScoredMember& member) {

@@ -1,7 +1,11 @@
 // How the elements of each type stand in an ordered map. Numbers in keys have their highest byte
 // first. Pure.
-//   hash        the name's hash (6 bytes) and the name -> the value
-//   set         the same -> nothing
+//   hash        the name's hash (6 bytes) and the name -> the value. Behind all these, two entries
+//   for
+//               each lifetime: kNameHashEnd - 1, 'n' and the field's key -> the expiry; and
+//               kNameHashEnd - 1, 't', the expiry and the field's key -> the value's size (a
+//               varint)
+//   set         the name's hash and the name -> nothing
 //   sorted set  'n', the name's hash and the name -> the score, as in a flat value; and behind all
 //               these 's', the score in a form that sorts and the name -> nothing
 //   list        a position, of one or more digits of 8 bytes -> the element
@@ -26,6 +30,16 @@ std::string name_key(ValueType type, std::string_view name);
 std::string name_key_from(ValueType type, uint64_t hash);
 uint64_t hash_in(ValueType type, std::string_view key);
 std::string_view name_in(ValueType type, std::string_view key);
+
+// Of the two entries for the lifetime of the field with this name_key().
+std::string lifetime_key(std::string_view name_key);
+std::string expiry_key(uint64_t expiry_ms, std::string_view name_key);
+uint64_t expiry_in_key(std::string_view expiry_key);
+// Of either.
+std::string_view name_key_in(std::string_view key);
+std::string expiry_value(uint64_t expiry_ms);
+// 0 for none.
+uint64_t expiry_in_value(std::optional<std::string_view> value);
 
 std::string score_key(const ScoredMember& member);
 // Above the keys of all members with this score, and not above the others behind them.

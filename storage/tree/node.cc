@@ -12,6 +12,9 @@ namespace {
 
 // No flat value begins so, since it has at least one element.
 constexpr std::string_view kRootMark{"\0\0\0\0\1", 5};
+constexpr std::string_view kLifetimesMark{"\0\0\0\0\2", 5};
+constexpr size_t kPlainHeaderBytes = offsetof(tree::RootHeader, lifetimes);
+constexpr size_t kLifetimesAt = kRootMark.size() + kPlainHeaderBytes;
 
 }  // namespace
 
@@ -20,12 +23,12 @@ uint64_t page_checksum(std::string_view bytes) {
 }
 
 bool is_root(std::string_view collection) {
-  return collection.starts_with(kRootMark);
+  return collection.starts_with(kRootMark) || collection.starts_with(kLifetimesMark);
 }
 
 uint64_t generation_of(std::string_view collection) {
   if (!is_root(collection)) return 0;
-  return FixedReader(collection.substr(kRootMark.size())).take<tree::RootHeader>().generation;
+  return FixedReader(collection.substr(kRootMark.size())).take<uint64_t>();
 }
 
 bool needs_checkpoint(std::string_view collection) {
@@ -91,21 +94,38 @@ void append_node(std::string& out, size_t height, std::span<const Entry> childre
   append_run(out, entries);
 }
 
+Lifetimes lifetimes_in(std::string_view collection) {
+  if (!collection.starts_with(kLifetimesMark) || collection.size() < kLifetimesAt) return {};
+  return FixedReader(collection.substr(kLifetimesAt)).take<Lifetimes>();
+}
+
+void set_lifetimes(std::string& root, const Lifetimes& lifetimes) {
+  root.replace(kLifetimesAt, sizeof lifetimes, reinterpret_cast<const char*>(&lifetimes),
+               sizeof lifetimes);
+}
+
 Root Root::parse(std::string_view bytes, bool& is_damaged) {
   FixedReader reader(bytes);
-  is_damaged |= reader.take(kRootMark.size()) != kRootMark;
-  const auto header = reader.take<RootHeader>();
+  is_damaged |= !is_root(bytes);
+  RootHeader header;
+  const bool has_lifetimes = reader.take(kRootMark.size()) == kLifetimesMark;
+  reader.take(has_lifetimes ? sizeof header : kPlainHeaderBytes)
+      .copy(reinterpret_cast<char*>(&header), sizeof header);
   std::string_view rest = reader.rest();
   const auto free_numbers = take_piece(rest);
   const Node node = Node::parse(rest, is_damaged);
   is_damaged |= !free_numbers || header.page_bytes == 0 ||
-                (header.generation == 0) != (node.height == 0) || node.count() > INT64_MAX / 2;
+                (header.generation == 0) != (node.height == 0) || node.count() > INT64_MAX / 2 ||
+                header.lifetimes.count > node.count() / 3 ||
+                header.lifetimes.ended > header.lifetimes.count;
   return is_damaged ? Root() : Root{header, *free_numbers, node};
 }
 
 std::string begin_root(const RootHeader& header, std::string_view free_numbers) {
-  std::string root(kRootMark);
-  append_fixed(root, header);
+  const bool has_lifetimes = header.lifetimes.count != 0;
+  std::string root(has_lifetimes ? kLifetimesMark : kRootMark);
+  root.append(reinterpret_cast<const char*>(&header),
+              has_lifetimes ? sizeof header : kPlainHeaderBytes);
   append_piece(root, free_numbers);
   return root;
 }

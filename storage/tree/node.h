@@ -2,8 +2,8 @@
 //   page   its height (0: a leaf); unless it is a leaf, the run of its children as a piece; the
 //          run of its elements, or of the changes that are pending for its children
 //   child  key: the lowest that it may hold (the first child's is empty); value: ChildLink
-//   root   four zero bytes, the format (1), RootHeader, the free numbers as a piece of varints,
-//          and then the same as a page
+//   root   four zero bytes, the form, RootHeader, the free numbers as a piece of varints, and then
+//          the same as a page. The form is 2 if the header has its Lifetimes, and else 1.
 #pragma once
 
 #include <cstddef>
@@ -46,6 +46,23 @@ struct Node {
 void append_node(std::string& out, size_t height, std::span<const Entry> children,
                  std::span<const Entry> entries);
 
+// Of the fields of a hash (field_lifetimes.h).
+struct Lifetimes {
+  uint64_t count = 0;              // of fields that have one; 0: the rest means nothing
+  uint64_t ended = 0;              // of those: they are over, and yet to be removed
+  uint64_t ended_ms = 0;           // they expire at or before it, and no other does
+  uint64_t first_ms = UINT64_MAX;  // no other expires before it
+  uint64_t last_ms = 0;            // the latest expiry; 0: unknown, while some field has none
+  uint64_t key_expiry_ms = 0;
+
+  bool has_ended(uint64_t expiry_ms) const { return expiry_ms != 0 && expiry_ms <= ended_ms; }
+};
+
+// Of any collection.
+Lifetimes lifetimes_in(std::string_view collection);
+// REQUIRES: the root has some, and keeps their count.
+void set_lifetimes(std::string& root, const Lifetimes& lifetimes);
+
 struct RootHeader {
   uint64_t generation = 0;
   uint64_t next_number = 0;  // no page has had this one, or a higher one
@@ -54,6 +71,7 @@ struct RootHeader {
   uint64_t displaced = 0;  // at least that of the changes in the root
   uint32_t page_bytes = 0;
   uint32_t buffer_bytes = 0;
+  Lifetimes lifetimes{};
 };
 
 struct Root {

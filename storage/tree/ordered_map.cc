@@ -218,7 +218,7 @@ Status walk(std::string_view key, std::string_view root, PageSource& pages, bool
   constexpr uint64_t kBatchBytesMax = 4 << 20;
   for (size_t begin = 0, count = kBatchElementsMax;;) {
     OrderedMap map(key, root, &pages);
-    const size_t size = first_half ? map.size() / 2 : map.size();
+    const size_t size = first_half ? map.size() / 2 : map.names();
     uint64_t bytes_left = count > 1 ? kBatchBytesMax : UINT64_MAX;
     const auto entries = map.range(begin, std::min(begin + count, size), bytes_left);
     if (map.fault() == Fault::kReadsTooMuch && count > 1) {
@@ -303,30 +303,33 @@ void OrderedMap::visit(size_t begin, size_t end, bool is_reversed, uint64_t& byt
 }
 
 void OrderedMap::insert(std::string_view key, std::string_view value) {
-  note(key, {}, value, kInserts);
+  note(key, 0, value, kInserts);
 }
 
 void OrderedMap::replace(std::string_view key, std::string_view old_value, std::string_view value) {
-  note(key, old_value, value, kReplaces);
+  note(key, old_value.size(), value, kReplaces);
 }
 
 void OrderedMap::erase(std::string_view key, std::string_view old_value) {
-  note(key, old_value, {}, kErases);
+  note(key, old_value.size(), {}, kErases);
 }
 
-void OrderedMap::note(std::string_view key, std::string_view old_value, std::string_view value,
+void OrderedMap::erase_of_size(std::string_view key, size_t old_value_bytes) {
+  note(key, old_value_bytes, {}, kErases);
+}
+
+void OrderedMap::note(std::string_view key, size_t old_value_bytes, std::string_view value,
                       uint64_t count) {
   // So a buffer keeps at most some 16 times its size from being freed.
   constexpr size_t kGarbagePerWeight = 16;
   constexpr size_t kLargeValueBytes = 256;
-  const uint64_t displaced = height() > 0 && old_value.size() >= kLargeValueBytes
-                                 ? old_value.size() / kGarbagePerWeight
-                                 : 0;
+  const uint64_t displaced =
+      height() > 0 && old_value_bytes >= kLargeValueBytes ? old_value_bytes / kGarbagePerWeight : 0;
   changes_.push_back({change_bytes_.size(), key.size(), value.size(), count, displaced});
   change_bytes_.append(key).append(value);
   added_ += count;
   changed_header_.key_bytes += count * key.size();
-  changed_header_.value_bytes += value.size() - old_value.size();
+  changed_header_.value_bytes += value.size() - old_value_bytes;
   changed_header_.displaced += displaced;
 }
 

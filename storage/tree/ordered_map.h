@@ -33,9 +33,9 @@ class RootWriter {
 
 std::string fresh_root(std::span<const Entry> elements, const TreeLimits& limits);
 
-// Hands out the elements of a root in order, up to 1,024 or some 4 MiB at once; with `first_half`
-// only half of them. It ends at the first error, be it that of `take`. `pages` may drop all pages
-// before `take` returns.
+// Hands out the elements of a root in order, but for lifetimes, up to 1,024 or some 4 MiB at once;
+// with `first_half` only half of them. It ends at the first error, be it that of `take`. `pages`
+// may drop all pages before `take` returns.
 Status walk(std::string_view key, std::string_view root, PageSource& pages, bool first_half,
             const std::function<Status(std::span<const Entry>)>& take);
 
@@ -53,6 +53,9 @@ class OrderedMap {
   // The gravest so far.
   Fault fault() const;
   size_t size() const { return root_.node.count(); }
+  const Lifetimes& lifetimes() const { return root_.header.lifetimes; }
+  // The elements before those of lifetimes.
+  size_t names() const { return size() - 2 * lifetimes().count; }
   size_t height() const { return root_.node.height; }
   // Of all elements.
   uint64_t key_bytes() const { return root_.header.key_bytes; }
@@ -78,6 +81,8 @@ class OrderedMap {
   void insert(std::string_view key, std::string_view value);
   void replace(std::string_view key, std::string_view old_value, std::string_view value);
   void erase(std::string_view key, std::string_view old_value);
+  void erase_of_size(std::string_view key, size_t old_value_bytes);
+  Lifetimes& changed_lifetimes() { return changed_header_.lifetimes; }
   size_t changed_size() const { return size() + added_; }
   // REQUIRES: no fault; it may find damage itself.
   std::string changed_root();
@@ -93,8 +98,7 @@ class OrderedMap {
   class RangeReader;
 
   std::optional<Node> child(const Node& parent, size_t i);
-  void note(std::string_view key, std::string_view old_value, std::string_view value,
-            uint64_t count);
+  void note(std::string_view key, size_t old_value_bytes, std::string_view value, uint64_t count);
   std::vector<Entry> sorted_changes() const;
 
   std::string_view key_;

@@ -46,10 +46,8 @@ bool Comparison::is_old_equal() const {
 }
 uint64_t Comparison::first_expiry_ms() const {
   uint64_t first = UINT64_MAX;
-  for (const auto& [owner, reply] : replies_) {
-    if (reply.passing_records() + reply.garbage_records() > 0)
-      first = std::min<uint64_t>(first, reply.first_expiry_ms());
-  }
+  for (const auto& [owner, reply] : replies_)
+    first = std::min<uint64_t>(first, reply.first_expiry_ms());
   return first;
 }
 storage::PurgeMark Comparison::swept_max() const {
