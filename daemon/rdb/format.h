@@ -65,7 +65,7 @@ struct Element {
   std::string_view name{};
   std::string_view value{};
   double score = 0;
-  bool has_lifetime = false;
+  uint64_t expiry_ms = 0;  // of a field, since the Unix epoch; 0: never
 };
 
 // CRC-64/Jones. `before` is that of the bytes before these.

@@ -1,5 +1,6 @@
 #include "daemon/rdb/value_reader.h"
 
+#include <algorithm>
 #include <bit>
 #include <charconv>
 #include <cmath>
@@ -29,15 +30,24 @@ void visit_element(Input& input, ValueType type, Element element, const ElementV
   if (!input.failed()) visitor(element);
 }
 
+// As in an Element. What no server writes counts as long ago.
+uint64_t field_expiry(uint64_t ms) {
+  return std::max<int64_t>(static_cast<int64_t>(ms), 1);
+}
+
 void read_plain(Input& input, Code code, ValueType type, const ElementVisitor& visitor) {
+  const uint64_t first_ms = code == Code::kHashWithLifetimes ? input.fixed<uint64_t>() : 0;
   for (uint64_t left = code == Code::kString ? 1 : input.length(); input.counts_down(left);) {
-    bool has_lifetime = code == Code::kHashWithLifetimes && input.length() != 0;
+    uint64_t expiry_ms = code == Code::kHashWithLifetimes ? input.length() : 0;
+    if (expiry_ms != 0) expiry_ms = field_expiry(first_ms + expiry_ms - 1);
     const std::string name = input.string();
     const std::string value = type == ValueType::kHash ? input.string() : "";
     const double score =
         type == ValueType::kSortedSet ? std::bit_cast<double>(input.fixed<uint64_t>()) : 0;
-    if (code == Code::kValkeyHashWithLifetimes) has_lifetime = input.fixed<int64_t>() != -1;
-    visit_element(input, type, {name, value, score, has_lifetime}, visitor);
+    if (code == Code::kValkeyHashWithLifetimes) {
+      if (const auto ms = input.fixed<uint64_t>(); ms != UINT64_MAX) expiry_ms = field_expiry(ms);
+    }
+    visit_element(input, type, {name, value, score, expiry_ms}, visitor);
   }
 }
 
@@ -50,8 +60,8 @@ void read_packed(Input& input, Code code, ValueType type, const ElementVisitor& 
     const std::string name = list.next();
     const std::string value = type == ValueType::kHash ? list.next() : "";
     const double score = type == ValueType::kSortedSet ? score_in(list.next()) : 0;
-    const bool has_lifetime = code == Code::kHashListpackWithLifetimes && list.next_number() != 0;
-    visit_element(input, type, {name, value, score, has_lifetime}, visitor);
+    const uint64_t ms = code == Code::kHashListpackWithLifetimes ? list.next_number() : 0;
+    visit_element(input, type, {name, value, score, ms != 0 ? field_expiry(ms) : 0}, visitor);
   }
 }
 
@@ -130,8 +140,7 @@ std::string read_value(Input& input, Code code, const ElementVisitor& on_element
   }
   const std::optional<ValueType> type = type_of(code, input.version);
   if (type == ValueType::kStream) return read_stream(input, code, stream);
-  if (code == kHashWithLifetimes || code == kHashListpackWithLifetimes)
-    input.fixed<uint64_t>();  // when its first field expires
+  if (code == kHashListpackWithLifetimes) input.fixed<uint64_t>();  // when its first field expires
   if (!type) {
     input.fail("torc does not know the type " + std::to_string(std::to_underlying(code)) +
                " of RDB version " + std::to_string(input.version));

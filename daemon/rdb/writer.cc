@@ -47,6 +47,10 @@ void append_element(std::string& out, ValueType type, const Element& element) {
   if (type == ValueType::kSortedSet) append_fixed(out, std::bit_cast<uint64_t>(element.score));
 }
 
+void append_field_expiry(std::string& out, uint64_t expiry_ms) {
+  append_fixed(out, expiry_ms != 0 ? expiry_ms : UINT64_MAX);
+}
+
 void append_library(std::string& out, std::string_view code) {
   append_fixed(out, Opcode::kFunctions);
   append_string(out, code);

@@ -1,6 +1,6 @@
 // Writes values in the plainest encodings that Redis has, without compression. Redis 6 reads all
-// but streams, whose counts need Redis 7; Valkey reads all. The rare stream that older servers
-// would misread gets Valkey's version, so that they refuse it. Pure.
+// but streams, whose counts need Redis 7; Valkey reads all. A hash with lifetimes, and the rare
+// stream that older servers would misread, get Valkey's version, so that they refuse it. Pure.
 #pragma once
 
 #include <cstdint>
@@ -25,6 +25,8 @@ void append_string(std::string& out, std::string_view text);
 // A value is this byte, the number of its elements unless it is a string, and these.
 char code_of(ValueType type);
 void append_element(std::string& out, ValueType type, const Element& element);
+// Follows each field of a Code::kValkeyHashWithLifetimes.
+void append_field_expiry(std::string& out, uint64_t expiry_ms);
 // Of functions, in a file or in what FUNCTION DUMP answers.
 void append_library(std::string& out, std::string_view code);
 // Makes a value what DUMP answers.

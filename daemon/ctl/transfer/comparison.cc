@@ -39,6 +39,11 @@ void clear_cached_count(std::string& value) {
 // A chain where the order counts, and else a sum.
 void add_to_digest(const std::string& type, Words& command, uint64_t& content) {
   if (command.front() == "XCLAIM") command[kClaimTimePosition].clear();
+  if (command.front() == kTimedFieldCommand) {
+    const uint64_t timed = chained(chained(0, command[kFieldExpiryPosition]), command.back());
+    content += chained(timed, command[kTimedFieldPosition]);
+    return;
+  }
   if (type == "string") clear_cached_count(command[2]);
   const bool is_ordered = type == "stream" || type == "string" || type == "list";
   const size_t step = is_ordered || type == "set" ? 1 : 2;

@@ -27,6 +27,7 @@ std::string_view type_added_by(const InputCommand* command) {
   const std::string name = input::lower_case(command->words.front());
   if (name == "xadd" || name == "xtrim" || name == "xsetid" || name == "xgroup" || name == "xclaim")
     return "stream";
+  if (name == "hsetex") return "hash";
   for (const CollectionType& type : kCollectionTypes) {
     if (name == input::lower_case(type.add_command)) return type.name;
   }
@@ -176,12 +177,28 @@ class DumpReader {
   // Only the first flaw is kept, and nothing is added after it.
   static Outcome add(InputCommand command, std::string_view type, PieceCutter& cutter,
                      std::string& flaw) {
+    if (flaw.empty() && command.flaw.empty() && is_named(command, "hsetex"))
+      return add_timed_field(std::move(command.words), cutter, flaw);
     const CollectionType* const collection = collection_type_named(type);
     if (flaw.empty())
       flaw = collection != nullptr ? flaw_of_add(command, *collection) : command.flaw;
     if (!flaw.empty()) return {};
     if (collection == nullptr) return cutter.add_command(std::move(command.words));
     return cutter.add_elements(std::span(command.words).subspan(2));
+  }
+
+  static Outcome add_timed_field(Words words, PieceCutter& cutter, std::string& flaw) {
+    const bool has_form = words.size() == kTimedFieldPosition + 2 &&
+                          input::lower_case(words[2]) == "pxat" &&
+                          input::lower_case(words[4]) == "fields" && words[5] == "1";
+    const long long at_ms =
+        has_form ? input::to_number<long long>(words[kFieldExpiryPosition]).value_or(0) : 0;
+    if (at_ms <= 0) {
+      flaw = "HSETEX is taken only as HSETEX key PXAT ms FIELDS 1 field value";
+      return {};
+    }
+    const auto expiry_ms = static_cast<uint64_t>(at_ms);
+    return cutter.add_elements(std::span(words).subspan(kTimedFieldPosition), {&expiry_ms, 1});
   }
 
   // `key` may be only the beginning of the name, and becomes all of it.

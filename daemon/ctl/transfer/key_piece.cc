@@ -6,8 +6,10 @@
 #include <utility>
 
 #include "daemon/ctl/client.h"
+#include "daemon/ctl/cluster_status.h"
 #include "daemon/ctl/command_reader.h"
 #include "daemon/ctl/counted.h"
+#include "daemon/input/number.h"
 #include "daemon/input/text.h"
 
 namespace torc::ctl {
@@ -61,15 +63,35 @@ std::vector<WordViews> KeyPiece::commands_on(std::string_view name) const {
   return views;
 }
 
-Outcome PieceCutter::add_elements(std::span<std::string> elements) {
+Outcome KeyPiece::add_lead_to_fields(ExpiryLead& lead) {
+  for (Words& command : commands) {
+    if (command.front() != kTimedFieldCommand) continue;
+    std::string& time = command[kFieldExpiryPosition];
+    const auto at_ms = lead.added_to(input::to_number<long long>(time).value_or(1));
+    if (!at_ms) return std::unexpected(at_ms.error());
+    time = std::to_string(*at_ms);
+  }
+  return {};
+}
+
+Outcome PieceCutter::add_elements(std::span<std::string> elements,
+                                  std::span<const uint64_t> expiries) {
   const CollectionType* const type = collection_type_named(head_.type);
   assert(type != nullptr && elements.size() % type->words_per_entry == 0);
   for (size_t at = 0; at < elements.size(); at += type->words_per_entry) {
     const std::span<std::string> entry = elements.subspan(at, type->words_per_entry);
+    if (const uint64_t at_ms = expiries.empty() ? 0 : expiries[at / 2]; at_ms != 0) {
+      Outcome added =
+          add_command({std::string(kTimedFieldCommand), head_.key, "PXAT", std::to_string(at_ms),
+                       "FIELDS", "1", std::move(entry[0]), std::move(entry[1])});
+      if (!added) return added;
+      continue;
+    }
+    has_lasting_element_ = true;
     const bool looks_up = type->name != "list" && !(piece_.is_first && piece_.replaces);
     const size_t bytes_min = looks_up ? kPieceBytesMax / kNamesOfPieceMax : 0;
     if (Outcome made = make_room(std::max(bytes_of_words(entry), bytes_min)); !made) return made;
-    if (piece_.commands.empty())
+    if (piece_.commands.empty() || piece_.commands.back().front() != type->add_command)
       piece_.commands.push_back({std::string(type->add_command), head_.key});
     std::ranges::move(entry, std::back_inserter(piece_.commands.back()));
   }
@@ -95,6 +117,7 @@ Outcome PieceCutter::make_room(size_t bytes) {
 
 Outcome PieceCutter::finish(std::optional<long long> expires_at_ms) {
   piece_.expires_at_ms = expires_at_ms;
+  piece_.may_vanish = head_.type == "hash" && !has_lasting_element_;
   return sink_(std::move(piece_));
 }
 
@@ -107,11 +130,11 @@ Outcome PieceCutter::abandon(std::string flaw) {
 }
 
 Outcome give_key(KeyPiece head, Words elements, std::optional<long long> expires_at_ms,
-                 const KeySink& sink) {
+                 const KeySink& sink, std::span<const uint64_t> expiries) {
   assert(!elements.empty());
   if (head.is_compound()) {
     PieceCutter cutter(std::move(head), sink);
-    if (Outcome added = cutter.add_elements(elements); !added) return added;
+    if (Outcome added = cutter.add_elements(elements, expiries); !added) return added;
     return cutter.finish(expires_at_ms);
   }
   Words& command =

@@ -53,6 +53,13 @@ inline constexpr std::array<CollectionType, 4> kCollectionTypes = {
 // Null for any other type.
 const CollectionType* collection_type_named(std::string_view name);
 
+// A field with a lifetime is a command of its own: HSETEX key PXAT ms FIELDS 1 field value
+constexpr std::string_view kTimedFieldCommand = "HSETEX";
+constexpr size_t kFieldExpiryPosition = 3;
+constexpr size_t kTimedFieldPosition = 6;
+
+class ExpiryLead;
+
 struct KeyPiece {
   uint32_t database = 0;
   std::string key{};
@@ -66,6 +73,7 @@ struct KeyPiece {
 
   // Of the last piece:
   std::optional<long long> expires_at_ms{};  // a SET has its own PXAT instead
+  bool may_vanish = false;                   // a hash of which each field has a lifetime
   bool is_abandoned = false;                 // the earlier pieces do not count
   std::string flaw{};                        // why the key cannot be copied; it is abandoned, too
 
@@ -76,6 +84,7 @@ struct KeyPiece {
   std::string staging_key() const { return staging_key_of(key); }
   // The commands, with `name` in the place of the key. REQUIRES: is_compound().
   std::vector<WordViews> commands_on(std::string_view name) const;
+  Outcome add_lead_to_fields(ExpiryLead& lead);
 };
 
 using KeySink = std::function<Outcome(KeyPiece)>;
@@ -88,7 +97,8 @@ class PieceCutter {
       : head_(head), piece_(std::move(head)), sink_(sink) {}
 
   // Takes the arguments of the type's add_command out of `elements`. REQUIRES: whole entries.
-  Outcome add_elements(std::span<std::string> elements);
+  // Those of a hash may each have an expiry, in ms since the Unix epoch; 0: never.
+  Outcome add_elements(std::span<std::string> elements, std::span<const uint64_t> expiries = {});
   // Of a stream.
   Outcome add_command(Words command);
 
@@ -103,13 +113,15 @@ class PieceCutter {
   const KeyPiece head_;
   KeyPiece piece_;
   size_t bytes_ = 0;  // of `piece_`
+  bool has_lasting_element_ = false;
   const KeySink& sink_;
 };
 
-// Gives a key that is in memory to the sink. `elements` are its values, or as for add_elements().
-// REQUIRES: `head` has the type "string", "causal" or that of a collection, and there are elements.
+// Gives a key that is in memory to the sink. `elements` are its values, or with `expiries` as for
+// add_elements(). REQUIRES: `head` has the type "string", "causal" or that of a collection, and
+// there are elements.
 Outcome give_key(KeyPiece head, Words elements, std::optional<long long> expires_at_ms,
-                 const KeySink& sink);
+                 const KeySink& sink, std::span<const uint64_t> expiries = {});
 KeyPiece script_piece(std::string_view script);
 KeyPiece library_piece(std::string_view code);
 

@@ -8,6 +8,8 @@
 
 #include "daemon/ctl/command_reader.h"
 #include "daemon/ctl/transfer/page_size.h"
+#include "daemon/rdb/value_reader.h"
+#include "daemon/rdb/writer.h"
 
 namespace torc::ctl {
 namespace {
@@ -76,11 +78,31 @@ bool take_elements(const redisReply& array, const CollectionType& type, Words& e
   return true;
 }
 
+// Of what DUMP has answered for a hash. False if it has another type.
+bool take_fields(std::string_view dumped, KeyContent& content) {
+  const std::optional<rdb::Payload> payload = rdb::open_payload(dumped);
+  if (!payload) return false;
+  rdb::Input input(payload->value, [](size_t) { return true; });
+  input.version = payload->version;
+  const auto code = input.fixed<rdb::Code>();
+  if (rdb::type_of(code, input.version) != rdb::ValueType::kHash) return false;
+  const auto add = [&content](const rdb::Element& field) {
+    content.elements.emplace_back(field.name);
+    content.elements.emplace_back(field.value);
+    content.expiries.push_back(field.expiry_ms);
+  };
+  rdb::StreamWriter unused;
+  return rdb::read_value(input, code, add, unused).empty() && !input.failed();
+}
+
 void take_value(const redisReply& value, const redisReply& expiry, KeyContent& content) {
   if (value.type == REDIS_REPLY_ERROR) return take_error(text_of(value), content);
   if (expiry.type == REDIS_REPLY_ERROR) return take_error(text_of(expiry), content);
   if (expiry.type != REDIS_REPLY_INTEGER) return fail_key(content, kNotUnderstood);
-  if (const CollectionType* const type = collection_type_named(content.type)) {
+  if (content.type == "hash" && value.type != REDIS_REPLY_ARRAY) {
+    content.state = KeyState::kOtherType;
+    if (value.type != REDIS_REPLY_NIL && !take_fields(text_of(value), content)) return;
+  } else if (const CollectionType* const type = collection_type_named(content.type)) {
     if (!take_elements(value, *type, content.elements)) return fail_key(content, kNotUnderstood);
   } else if (value.type != REDIS_REPLY_NIL) {
     content.elements.emplace_back(text_of(value));
@@ -109,8 +131,12 @@ void take_type(const redisReply& reply, bool strings_only, KeyContent& content) 
 
 // An element that is gone since it was read may have had a lifetime, and must not be copied. A key
 // that was read as of one moment is read again for that.
-void drop_vanished(std::span<redisReply* const> times, KeyContent& content) {
+void take_expiries(std::span<redisReply* const> times, KeyContent& content) {
   const size_t step = content.elements.size() / times.size();
+  for (const redisReply* const time : times) {
+    if (step == 2 && time->integer != kNoKey)
+      content.expiries.push_back(time->integer < 0 ? 0 : std::max(time->integer, 1LL));
+  }
   const auto is_gone = [](const redisReply* time) { return time->integer == kNoKey; };
   if (std::ranges::none_of(times, is_gone)) return;
   Words kept;
@@ -138,6 +164,7 @@ std::string take_page(const redisReply& page, const std::string& at, size_t coun
                       KeyContent& content) {
   const CollectionType& type = *collection_type_named(content.type);
   content.elements.clear();
+  content.expiries.clear();
   if (type.name == "list") {
     if (!take_elements(page, type, content.elements)) return {};
     return page.elements < count ? "0" : std::to_string(std::stoull(at) + count);
@@ -183,7 +210,9 @@ Outcome KeyReader::read_group(std::span<KeyContent> contents, const KeySink& sin
     if (!done) return done;
   }
   for (KeyContent* const open : keys_where(contents, is_open)) fail_key(*open, kKeepsChanging);
-  const auto is_found = [](const KeyContent& one) { return one.state == KeyState::kFound; };
+  const auto is_found = [this](const KeyContent& one) {
+    return one.state == KeyState::kFound && server_ == Server::kRedis;
+  };
   if (Outcome checked = check_elements(keys_where(contents, is_found)); !checked) return checked;
   size_t largest = 0;
   for (const KeyContent& content : contents) {
@@ -210,6 +239,16 @@ std::expected<std::optional<long long>, std::string> KeyReader::expiry_of(long l
   return *by_clocks;
 }
 
+Outcome KeyReader::take_lead_from_fields(KeyContent& content) {
+  for (uint64_t& expiry_ms : content.expiries) {
+    if (expiry_ms == 0) continue;
+    const auto at_ms = expiry_of(static_cast<long long>(expiry_ms));
+    if (!at_ms) return std::unexpected(at_ms.error());
+    expiry_ms = static_cast<uint64_t>(**at_ms);
+  }
+  return {};
+}
+
 Outcome KeyReader::give(KeyContent& content, const KeySink& sink) {
   const bool is_there = content.state == KeyState::kFound || content.state == KeyState::kPaged;
   if (is_there && is_staging_key(content.key)) fail_key(content, kIsStagingKey);
@@ -225,7 +264,8 @@ Outcome KeyReader::give(KeyContent& content, const KeySink& sink) {
   if (content.state == KeyState::kFound) {
     const auto at_ms = expiry_of(content.expires_at_ms);
     if (!at_ms) return std::unexpected(at_ms.error());
-    return give_key(std::move(head), std::move(content.elements), *at_ms, sink);
+    if (Outcome taken = take_lead_from_fields(content); !taken) return taken;
+    return give_key(std::move(head), std::move(content.elements), *at_ms, sink, content.expiries);
   }
   head.is_abandoned = content.state == KeyState::kFailed;
   head.type = head.is_abandoned ? "" : "none";
@@ -297,7 +337,8 @@ std::expected<PagesEnd, std::string> KeyReader::read_pages(KeyContent& content,
     Outcome done = check_elements({&content});
     if (content.state == KeyState::kFailed) return PagesEnd{.error = content.flaw};
     is_empty = is_empty && content.elements.empty();
-    if (done) done = cutter.add_elements(content.elements);
+    if (done) done = take_lead_from_fields(content);
+    if (done) done = cutter.add_elements(content.elements, content.expiries);
     if (!done) return std::unexpected(done.error());
     if (at == "0")
       return PagesEnd{.expires_at_ms = replies->back()->integer, .has_changed = is_empty};
@@ -345,6 +386,8 @@ KeyReader::Commands KeyReader::commands_for(const KeyContent& content) const {
   if (server_ == Server::kRedis) return {expiry, command_to_read(key, content.type), expiry};
   if (content.type == "string") return {{"TORC.GET", key, "WITHEXPIRY"}};
   if (content.type == "causal") return {WordViews{"TORC.GETV", key}, expiry};
+  // A payload has the lifetimes of the fields, too.
+  if (content.type == "hash") return {{"MULTI"}, WordViews{"DUMP", key}, expiry, {"EXEC"}};
   return {{"MULTI"}, command_to_read(key, content.type), expiry, {"EXEC"}};
 }
 
@@ -355,6 +398,7 @@ void KeyReader::take(std::span<const Reply> replies, KeyContent& content) const 
   }
   const redisReply& last = *replies.back();
   content.elements.clear();
+  content.expiries.clear();
   if (server_ == Server::kRedis) {
     if (replies.front()->integer == last.integer) take_value(*replies[1], last, content);
   } else if (content.type == "causal") {
@@ -372,7 +416,6 @@ void KeyReader::take(std::span<const Reply> replies, KeyContent& content) const 
 
 Outcome KeyReader::check_elements(const std::vector<KeyContent*>& keys) {
   constexpr size_t kFirstName = 4;
-  if (server_ != Server::kRedis) return {};
   std::vector<std::pair<KeyContent*, const ElementExpiry*>> asked;
   std::deque<std::string> counts;
   Commands commands;
@@ -381,6 +424,7 @@ Outcome KeyReader::check_elements(const std::vector<KeyContent*>& keys) {
         std::ranges::find(kElementExpiries, content->type, &ElementExpiry::type);
     const Words& elements = content->elements;
     if (how == kElementExpiries.end() || dialect_.lacks(how->command) || elements.empty()) continue;
+    if (server_ == Server::kTorc && how->type != "hash") continue;
     const size_t step = collection_type_named(how->type)->words_per_entry;
     asked.emplace_back(content, how);
     commands.push_back({how->command, content->key, how->keyword,
@@ -402,13 +446,13 @@ Outcome KeyReader::check_elements(const std::vector<KeyContent*>& keys) {
     } else if (reply.type == REDIS_REPLY_ERROR || kFirstName + times.size() != commands[i].size()) {
       fail_key(*content, std::format("the lifetimes of its {}s are unknown: {}", how->noun,
                                      reply.len > 0 ? text_of(reply) : kNotUnderstood));
-    } else if (expiring != times.end()) {
+    } else if (expiring != times.end() && how->type != "hash") {
       const std::string_view name =
           commands[i][kFirstName + static_cast<size_t>(expiring - times.begin())];
       fail_key(*content, std::format("torc cannot store the lifetime of its {} {}", how->noun,
                                      quoted_word(name)));
     } else {
-      drop_vanished(times, *content);
+      take_expiries(times, *content);
     }
   }
   return {};

@@ -36,11 +36,12 @@ struct KeyContent {
 
   std::string_view key;
   State state = State::kChanged;
-  std::string type = "string";   // as TYPE answers
-  size_t bytes = 0;              // an estimate; 0: unknown
-  Words elements{};              // as for give_key()
-  long long expires_at_ms = -1;  // as PEXPIRETIME answers; negative: never
-  std::string flaw{};            // why it has failed
+  std::string type = "string";       // as TYPE answers
+  size_t bytes = 0;                  // an estimate; 0: unknown
+  Words elements{};                  // as for give_key()
+  std::vector<uint64_t> expiries{};  // likewise, but with the lead
+  long long expires_at_ms = -1;      // as PEXPIRETIME answers; negative: never
+  std::string flaw{};                // why it has failed
 };
 
 class KeyReader {
@@ -65,7 +66,7 @@ class KeyReader {
   Outcome read_group(std::span<KeyContent> contents, const KeySink& sink);
   Outcome read_types(const std::vector<KeyContent*>& keys);
   Outcome read_contents(const std::vector<KeyContent*>& keys);
-  // Fails those of which an element has a lifetime of its own.
+  // Reads the expiries of fields, and fails sets of which a member has one.
   Outcome check_elements(const std::vector<KeyContent*>& keys);
   Commands commands_for(const KeyContent& content) const;
   // `replies` are those to commands_for().
@@ -75,6 +76,7 @@ class KeyReader {
   Outcome give_paged(KeyContent& content, const KeySink& sink);
   std::expected<PagesEnd, std::string> read_list(KeyContent& content, PieceCutter& cutter);
   std::expected<PagesEnd, std::string> read_pages(KeyContent& content, PieceCutter& cutter);
+  Outcome take_lead_from_fields(KeyContent& content);
   KeyPiece head_of(const KeyContent& content) const;
   std::expected<std::optional<long long>, std::string> expiry_of(long long at_ms);
 

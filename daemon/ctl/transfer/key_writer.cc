@@ -176,6 +176,7 @@ Outcome KeyWriter::add_lead(std::vector<Write>& group) {
   for (Write& write : group) {
     KeyPiece& piece = write.piece;
     if (!write.error.empty()) continue;
+    if (Outcome led = piece.add_lead_to_fields(lead); !led) return led;
     if (piece.type == "string") {
       if (Outcome led = add_lead_to_set(piece.commands.front(), lead); !led) return led;
     } else if (piece.expires_at_ms && *piece.expires_at_ms > 0) {
@@ -256,6 +257,10 @@ std::vector<WordViews> KeyWriter::conclude(Write& write) {
 
 // A daemon copies a large key for minutes, and loses its lock if it is held up for a second.
 std::vector<WordViews> KeyWriter::rename_again(Write& write) {
+  if (write.is_renamed && write.piece.may_vanish && write.error.starts_with("ERR no such key")) {
+    write.error.clear();  // its last field has expired
+    return {WordViews{"DEL", write.piece.key}};
+  }
   if (!write.is_renamed || !write.error.starts_with("UNAVAILABLE")) return {};
   write.error.clear();
   return conclude(write);

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <xxhash.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
@@ -50,14 +51,30 @@ void RdbExport::add_elements(rdb::ValueType type, const Words& command) {
     return rdb::append_string(value_.elements, command[2]);
   }
   const size_t stride = type == kHash || type == kSortedSet ? 2 : 1;
-  for (size_t i = 2; i < command.size(); i += stride) {
+  const bool is_timed = command.front() == kTimedFieldCommand;
+  const uint64_t expiry_ms =
+      is_timed ? input::to_number<uint64_t>(command[kFieldExpiryPosition]).value_or(1) : 0;
+  for (size_t i = is_timed ? kTimedFieldPosition : 2; i < command.size(); i += stride) {
     rdb::Element element{command[i], command[i + stride - 1]};
     if (type == kSortedSet)
       element = {.name = command[i + 1], .score = std::strtod(command[i].c_str(), nullptr)};
     if (type != kList && !value_.names.insert(fingerprint_of(element.name)).second) continue;
     rdb::append_element(value_.elements, type, element);
+    if (type == kHash) value_.fields.emplace_back(value_.elements.size(), expiry_ms);
     ++value_.count;
   }
+}
+
+bool RdbExport::insert_expiries() {
+  if (std::ranges::all_of(value_.fields, [](const auto& field) { return field.second == 0; }))
+    return false;
+  const std::string plain = std::exchange(value_.elements, {});
+  for (size_t begin = 0; const auto& [end, expiry_ms] : value_.fields) {
+    value_.elements.append(plain, begin, end - begin);
+    rdb::append_field_expiry(value_.elements, expiry_ms);
+    begin = end;
+  }
+  return true;
 }
 
 // The commands are those of a StreamBuilder. Its placeholders are left out.
@@ -96,7 +113,14 @@ Outcome RdbExport::write_key(const KeyPiece& last, rdb::ValueType type) {
     storage::append_fixed(head, rdb::Opcode::kExpiry);
     storage::append_fixed(head, *value_.expires_at_ms);
   }
-  head += rdb::code_of(type);
+  const bool is_timed = insert_expiries();
+  head += is_timed ? static_cast<char>(rdb::Code::kValkeyHashWithLifetimes) : rdb::code_of(type);
+  if (is_timed && !std::exchange(has_lifetimes_, true)) {
+    needs_valkey_ = true;
+    print("only Valkey 9 loads the file: fields have lifetimes, as in " +
+              key_text(last.key, last.database) + "\n",
+          stderr);
+  }
   rdb::append_string(head, last.key);
   if (is_counted) rdb::append_length(head, value_.count);
   if (type == rdb::ValueType::kStream &&

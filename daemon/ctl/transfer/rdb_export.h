@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "daemon/ctl/files.h"
 #include "daemon/ctl/transfer/key_piece.h"
@@ -29,12 +30,16 @@ class RdbExport {
     std::string elements{};
     uint64_t count = 0;
     std::set<std::pair<uint64_t, uint64_t>> names{};
+    // Of each field: where it ends in `elements`, and its expiry.
+    std::vector<std::pair<size_t, uint64_t>> fields{};
     rdb::StreamWriter stream{};
     storage::StreamHead head{};
     std::optional<long long> expires_at_ms{};
   };
 
   void add_elements(rdb::ValueType type, const Words& command);
+  // False if the hash has none.
+  bool insert_expiries();
   void add_to_stream(const Words& command);
   Outcome write_key(const KeyPiece& last, rdb::ValueType type);
   Outcome write(std::string_view bytes);
@@ -45,6 +50,7 @@ class RdbExport {
   File file_;
   // A key can turn the file into one for Valkey, which has another head.
   bool needs_valkey_ = false;
+  bool has_lifetimes_ = false;
   uint64_t checksum_ = rdb::checksum_of(rdb::kFileHead);
   uint64_t valkey_checksum_ = rdb::checksum_of(rdb::kValkeyFileHead);
   std::optional<uint32_t> database_;

@@ -7,7 +7,6 @@
 #include <string>
 #include <utility>
 
-#include "daemon/ctl/command_reader.h"
 #include "daemon/ctl/transfer/progress.h"
 #include "daemon/ctl/transfer/stream_builder.h"
 #include "daemon/rdb/file_reader.h"
@@ -68,11 +67,9 @@ class RdbImport {
     std::string flaw = is_staging_key(head.key) ? kIsStagingKey : "";
     Words words;  // of the last element
     const auto add = [&](const rdb::Element& element) {
-      if (element.has_lifetime && flaw.empty())
-        flaw = "torc cannot store the lifetime of its field " + quoted_word(element.name);
       if (is_check_ || !flaw.empty() || !given_) return;
       words = words_of(type, element);
-      if (head.is_compound()) given_ = cutter.add_elements(words);
+      if (head.is_compound()) given_ = cutter.add_elements(words, {&element.expiry_ms, 1});
     };
     VisitedStream stream(head.key, cutter);
     if (std::string why = rdb::read_value(input_, item.code, add, stream); !why.empty())

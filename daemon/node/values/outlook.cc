@@ -12,6 +12,8 @@
 namespace torc::node::outlooks {
 namespace {
 
+constexpr size_t kFewWordsMax = 1024;  // their answers have less than 8 KiB
+
 // What `read` makes of the words, or the error for the client.
 template <typename Read>
 auto read_words(const Arguments& arguments, Read read)
@@ -55,7 +57,6 @@ Outlook of_set(const std::expected<commands::SetOptions, std::string>& options,
 }  // namespace
 
 Outlook bitfield(const Arguments& arguments) {
-  constexpr size_t kFewWordsMax = 1024;  // their answers have less than 8 KiB
   bool writes = false;
   for (size_t i = 2; i < arguments.size(); ++i)
     writes |= equals_word(arguments[i], "SET") || equals_word(arguments[i], "INCRBY");
@@ -116,6 +117,10 @@ Outlook msetex(const Arguments& arguments) {
   const auto options = read_words(arguments, commands::msetex_options);
   return {.error = error_in(options),
           .replaces = options && options->condition == commands::SetOptions::Condition::kAlways};
+}
+
+Outlook per_field(const Arguments& arguments) {
+  return {.has_large_reply = arguments.size() > kFewWordsMax};
 }
 
 Outlook set(const Arguments& arguments) {

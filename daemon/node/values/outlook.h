@@ -50,6 +50,7 @@ Outlook incr(const Arguments& arguments);
 Outlook incrbyfloat(const Arguments& arguments);
 Outlook mset(const Arguments& arguments);
 Outlook msetex(const Arguments& arguments);
+Outlook per_field(const Arguments& arguments);  // it answers with a small number for each
 Outlook set(const Arguments& arguments);
 Outlook setex(const Arguments& arguments);
 Outlook setrange(const Arguments& arguments);

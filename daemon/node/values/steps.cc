@@ -13,6 +13,7 @@
 #include "daemon/node/values/library_record.h"
 #include "daemon/node/values/lua/script.h"
 #include "daemon/node/values/script_record.h"
+#include "storage/field_lifetimes.h"
 #include "storage/tree/layout.h"
 #include "storage/tree/ordered_map.h"
 
@@ -60,8 +61,17 @@ pb::StepOutcome restore(const pb::AtomicStep& step, Key& key, Keyspace& keyspace
   }
   const auto type = static_cast<ValueType>(step.type());
   std::optional<std::string> root;
-  if (!storage::tree::stays_flat(type, step.value(), keyspace.limits))
+  if (storage::carries_lifetimes(type, step.value())) {
+    keyspace.has_read_time = true;
+    root = storage::root_with_lifetimes(step.value(), keyspace.now_ms, keyspace.limits);
+    if (!root) {
+      key.state = {};
+      key.is_written = true;
+      return outcome;
+    }
+  } else if (!storage::tree::stays_flat(type, step.value(), keyspace.limits)) {
     root = storage::tree::root_of(type, step.value(), keyspace.limits);
+  }
   key.state.value = std::move(root).value_or(step.value());
   key.state.type = type;
   Expiry expiry;

@@ -52,6 +52,8 @@ inline std::vector<std::string> sample_values() {
           value_of(Code::kListListpacks, {listpack}, "\1\2"),
           value_of(Code::kSetListpack, {listpack}),
           value_of(Code::kHashListpackWithLifetimes, {listpack_of({"f", "v", "0"})}, "12345678"),
+          value_of(Code::kHashListpackWithLifetimes, {listpack_of({"f", "v", "4102444800123"})},
+                   "12345678"),
           stream};
 }
 

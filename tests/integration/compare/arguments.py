@@ -77,6 +77,14 @@ class Arguments:
         count, *keys = self.counted_keys()
         return [count, *(word for key in keys for word in (key, *self.values_of("value")))]
 
+    def counted_fields(self):
+        count = self.random.randint(1, 4)
+        return [self.pick([str(count)], ["0", "-1", "1", "9", "abc", MAX])] + [self.member() for _ in range(count)]
+
+    def counted_values(self):
+        count, *fields = self.counted_fields()
+        return [count, *(word for field in fields for word in (field, *self.values_of("value")))]
+
     def letters(self):
         """Two such strings have many common subsequences of one length."""
         return "".join(self.random.choices("abc", k=self.random.randrange(30)))

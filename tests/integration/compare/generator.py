@@ -11,7 +11,7 @@ _PARSED = {form: grammar.parse(form)
 _DECKS = {kind: [form for form in forms for _ in grammar.names_of(form)] for kind, forms in grammar.BY_TYPE.items()}
 NAMES = {name for form in _PARSED for name in grammar.names_of(form)}
 
-_RELATIVE_MILLIS = {"EXPIRE": 1000, "SETEX": 1000, "EX": 1000, "PEXPIRE": 1, "PSETEX": 1, "PX": 1}
+_RELATIVE_MILLIS = {"EXPIRE": 1000, "SETEX": 1000, "EX": 1000, "PEXPIRE": 1, "PSETEX": 1, "PX": 1, "HEXPIRE": 1000, "HPEXPIRE": 1}
 _SHORTEST_MILLIS = 100_000
 
 
@@ -106,7 +106,7 @@ class Generator:
             return False
         if call.name in ("HSCAN", "SSCAN", "ZSCAN") and len(call.words) > 2:
             return self._ends_at_once(call)
-        if call.name == "PEXPIREAT" or call.has_option("PXAT"):
+        if call.name.endswith("PEXPIREAT") or call.has_option("PXAT"):
             if any((call.integer_at(i) or 0) > 2**63 - 1000 for i in range(len(call.words))):
                 return False  # Redis overflows when it rounds this to seconds
         return self._is_independent_of_time(call)

@@ -97,6 +97,11 @@ BY_TYPE = {
         "HINCRBYFLOAT key member float",
         "HRANDFIELD key [count | count WITHVALUES]",
         f"HSCAN {_SCAN} [NOVALUES]",
+        f"(HEXPIRE key seconds | HPEXPIRE key millis | HEXPIREAT key at_seconds | HPEXPIREAT key at_millis) {_CONDITION} FIELDS counted_fields",
+        "(HTTL | HPTTL | HEXPIRETIME | HPEXPIRETIME | HPERSIST | HGETDEL) key FIELDS counted_fields",
+        *[f"HSETEX key [NX | XX] [FNX | FXX] [{_LIFETIME} | KEEPTTL] FIELDS counted_values"] * 2,
+        *[f"HSETEX key ({_LIFETIME}) FIELDS counted_values"] * 2,
+        *[f"HGETEX key [{_LIFETIME} | PERSIST] FIELDS counted_fields"] * 2,
     ],
     "list": [
         "(LPUSH | RPUSH | LPUSHX | RPUSHX) key {member}",

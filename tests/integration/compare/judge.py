@@ -18,10 +18,13 @@ def culprit(call, wanted, got):
 
 
 def _agree(call, wanted, got):
-    if call.name in _SLACK and wanted.kind == got.kind == ":":
+    slack = _SLACK.get(call.name.removeprefix("H"))
+    if slack and wanted.has_elements() and got.has_elements() and len(wanted.value) == len(got.value):
+        return all(one == other or _agree(call, one, other) for one, other in zip(wanted.value, got.value, strict=True))
+    if slack and wanted.kind == got.kind == ":":
         one, other = int(wanted.value), int(got.value)
         # Lua's numbers are doubles, which round the latest times.
-        return min(one, other) >= 0 and abs(one - other) <= _SLACK[call.name] + (one >> 52)
+        return min(one, other) >= 0 and abs(one - other) <= slack + (one >> 52)
     wanted, got = (known_differences.with_open_places(call, known_differences.with_sorted_maps(call, reply)) for reply in (wanted, got))
     if call.name in ("XINFO", "XPENDING"):
         wanted, got = (_without_times(known_differences.without_radix_tree(reply)) for reply in (wanted, got))

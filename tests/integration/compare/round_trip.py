@@ -26,7 +26,6 @@ STREAM_FORMS = [
 LATER_FORMS = {
     "stream": ["(XACKDEL key group | XDELEX key) [KEEPREF | DELREF | ACKED] IDS 1 id", "XNACK key group (SILENT | FAIL) IDS 1 id",
                "XTRIM key MAXLEN count (DELREF | ACKED)"],
-    "hash": ["HGETDEL key FIELDS 1 member", "HSETEX key FIELDS 1 member value"],
     "string": ["DELEX key [IFNE value]", "INCREX key"],
 }
 CAUSAL_FORMS = ["TORC.SETV key value [{AND value}]"] * 4 + ["PEXPIREAT key at_millis", "PERSIST key", "DEL key"]
@@ -105,6 +104,9 @@ def extremes(port):
                 ["XADD", "", "1-1", "", ""], ["SET", "list.torc-partial", "v"], ["RPUSH", "set.torc-partial", "a"],
                 ["RPUSH", "hash.torc-partial", *names], ["XGROUP", "CREATE", "empty", "g", "$", "MKSTREAM"]]
 
+    # Older servers lack these.
+    run(Connection(int(port)), [["HSETEX", "timed", "PXAT", str(int(FAR_MS) + i), "FIELDS", "1", name, "v"] for i, name in enumerate(names)])
+
     def pending(key, ids, *afterwards):
         commands.extend(["XADD", key, one, "f", "x" * 6000 if key == "large" else "v"] for one in ids)
         for group in "gh":
@@ -168,6 +170,19 @@ def expiry_of(server, key):
             return -1 if int(left) < 0 else now.pop() + int(left)
 
 
+def field_expiries(server, key, fields):
+    reply = server.ask("HPEXPIRETIME", key, "FIELDS", str(len(fields)), *(name.decode("latin-1") for name, _ in fields))
+    return [b"-1"] * len(fields) if reply.is_error(b"ERR unknown command") else plain(reply)
+
+
+def persist(port):
+    """Takes all lifetimes of fields away."""
+    for (database, key), (kind, _, content) in state_of(port).items():
+        if kind == b"hash":
+            names = [name.decode("latin-1") for (name, _), _ in content]
+            Connection(int(port), database=database).ask("HPERSIST", key, "FIELDS", str(len(names)), *names)
+
+
 def state_of(port):
     state = {}
     for database in range(16):
@@ -176,6 +191,8 @@ def state_of(port):
             kind = plain(server.ask("TYPE", key))
             form, shape = READS[kind]
             content = shape(plain(server.ask(*(key if word == "key" else word for word in form.split()))))
+            if kind == b"hash":
+                content = list(zip(content, field_expiries(server, key, content), strict=True))
             state[database, key] = [kind, expiry_of(server, key), content]
     return state
 
@@ -219,4 +236,4 @@ def compare(source_port, target_port, slack_ms):
 
 
 if __name__ == "__main__":
-    {task.__name__: task for task in (fill, change, extremes, compare)}[sys.argv[1]](*sys.argv[2:])
+    {task.__name__: task for task in (fill, change, extremes, persist, compare)}[sys.argv[1]](*sys.argv[2:])

@@ -214,6 +214,9 @@ class Seed:
             self.session += 1
             name, *rest = _READ_ALL.get(self.type_of(key), ["EXISTS"])
             reads = [["TYPE", key], [name, key, *rest], ["PEXPIRETIME", key], ["XINFO", "STREAM", key, "FULL", "COUNT", "0"]]
+            if name == "HGETALL":
+                fields = [field.decode("latin-1") for field in sorted(self.content_of(key))]
+                reads.append(["HPEXPIRETIME", key, "FIELDS", str(len(fields)), *fields])
             self.compare([Call(words, topic=f"{words[0]} at the end") for words in reads])
 
     def list_keys(self):

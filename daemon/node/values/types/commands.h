@@ -64,6 +64,14 @@ void publish(Call& call);
 // sort_command.cc
 void sort(Call& call);
 
+// field_commands.cc
+void hexpire(Call& call);
+void hgetdel(Call& call);
+void hgetex(Call& call);
+void hpersist(Call& call);
+void hsetex(Call& call);
+void httl(Call& call);
+
 // hash_commands.cc
 void hdel(Call& call);
 void hexists(Call& call);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace torc::node::commands {
@@ -23,17 +24,30 @@ std::optional<size_t> Dictionary::place_of(std::string_view name) {
   return at - held.begin();
 }
 
+uint64_t Dictionary::expiry_of(std::string_view key) {
+  if (map_->lifetimes().count == 0) return 0;
+  return storage::tree::expiry_in_value(find_key(storage::tree::lifetime_key(key)));
+}
+
+bool Dictionary::has_ended(std::string_view key) {
+  return map_->lifetimes().ended != 0 && map_->lifetimes().has_ended(expiry_of(key));
+}
+
 std::optional<std::string_view> Dictionary::find(std::string_view name) {
-  if (map_) return find_key(storage::tree::name_key(type_, name));
+  if (map_) {
+    const std::string key = storage::tree::name_key(type_, name);
+    return has_ended(key) ? std::nullopt : find_key(key);
+  }
   const std::optional<size_t> at = place_of(name);
   if (!at) return std::nullopt;
   return is_hash() ? flat_[*at + 1] : std::string_view();
 }
 
-Elements Dictionary::elements_of(std::span<const Entry> found) const {
+Elements Dictionary::elements_of(std::span<const Entry> found) {
   Elements result;
   result.reserve(stride() * found.size());
   for (const Entry& entry : found) {
+    if (has_ended(entry.key)) continue;
     result.push_back(storage::tree::name_in(type_, entry.key));
     if (is_hash()) result.push_back(entry.value);
   }
@@ -54,6 +68,10 @@ Elements Dictionary::elements() {
 }
 
 void Dictionary::for_each(const std::function<void(std::string_view, std::string_view)>& visitor) {
+  if (lifetimes().ended != 0) {
+    return for_each_field(
+        [&](std::string_view name, storage::HashField field) { visitor(name, field.value); });
+  }
   if (map_) {
     return visit_entries(all(), [&](const Entry& entry) {
       visitor(storage::tree::name_in(type_, entry.key), entry.value);
@@ -64,9 +82,48 @@ void Dictionary::for_each(const std::function<void(std::string_view, std::string
     visitor(held[i], is_hash() ? held[i + 1] : std::string_view());
 }
 
+// The entries of the lifetimes stand in the order of their fields.
+void Dictionary::for_each_field(
+    const std::function<void(std::string_view, storage::HashField)>& visitor) {
+  const storage::tree::Lifetimes& all_lifetimes = map_->lifetimes();
+  std::span<const Entry> times = entries({stored_size(), stored_size() + all_lifetimes.count});
+  visit_entries({0, stored_size()}, [&](const Entry& entry) {
+    storage::HashField field{entry.value};
+    if (!times.empty() && storage::tree::name_key_in(times.front().key) == entry.key) {
+      field.expiry_ms = storage::tree::expiry_in_value(times.front().value);
+      times = times.subspan(1);
+    }
+    if (!all_lifetimes.has_ended(field.expiry_ms))
+      visitor(storage::tree::name_in(type_, entry.key), field);
+  });
+}
+
+std::vector<size_t> Dictionary::ranks_of(std::span<const size_t> places) {
+  // Of each field that has ended: how many others stand before it.
+  std::vector<size_t> gaps;
+  const size_t first = map_->size() - map_->lifetimes().count;
+  for (const Entry& entry : entries({first, first + map_->lifetimes().ended}))
+    gaps.push_back(rank_of_key(storage::tree::name_key_in(entry.key)));
+  if (call_.is_void()) return {};
+  std::ranges::sort(gaps);
+  for (size_t i = 0; i < gaps.size(); ++i) gaps[i] -= i;
+  std::vector<size_t> ranks;
+  for (const size_t place : places)
+    ranks.push_back(place + (std::ranges::upper_bound(gaps, place) - gaps.begin()));
+  return ranks;
+}
+
 Elements Dictionary::elements_at(std::span<const size_t> places) {
-  if (map_) return elements_of(entries_at(places));
+  const size_t ended = lifetimes().ended;
+  if (map_ && ended == 0) return elements_of(entries_at(places));
+  if (prefers_lookups(ended)) return elements_of(entries_at(ranks_of(places)));
   Elements result;
+  if (map_) {
+    const Elements left = elements();
+    for (size_t i = 0; i < places.size() && left.size() == 2 * size(); ++i)
+      result.insert(result.end(), {left[2 * places[i]], left[2 * places[i] + 1]});
+    return result;
+  }
   flat();
   for (const size_t place : places)
     std::ranges::copy(flat({stride() * place, stride() * (place + 1)}), std::back_inserter(result));
@@ -84,7 +141,18 @@ void Dictionary::scan(const ScanOptions& options) {
   answer_scan(call_, step.cursor, found);
 }
 
-size_t Dictionary::put(Elements elements) {
+size_t Dictionary::put(Elements elements, bool keeps_lifetimes) {
+  if (lifetimes().count != 0) {
+    size_t added = 0;
+    for (size_t i = 0; i < elements.size(); i += 2) {
+      const std::optional<storage::HashField> before = field(elements[i]);
+      added += !before;
+      set_field(elements[i],
+                {{elements[i + 1], before && keeps_lifetimes ? before->expiry_ms : 0}});
+    }
+    store_fields();
+    return added;
+  }
   for (size_t i = 0; i < elements.size(); i += stride())
     check_element(elements[i], is_hash() ? elements[i + 1] : std::string_view());
   if (map_) return put_into_tree(elements);
@@ -133,6 +201,11 @@ size_t Dictionary::put_into_tree(const Elements& elements) {
 
 size_t Dictionary::remove(Elements names) {
   sort_distinct(names);
+  if (lifetimes().count != 0) {
+    for (const std::string_view name : names) set_field(name, std::nullopt);
+    store_fields();
+    return std::ranges::count(edits_, true, &Edit::is_set);
+  }
   if (map_) {
     for (const std::string_view name : names) {
       const std::string key = storage::tree::name_key(type_, name);
@@ -152,6 +225,51 @@ size_t Dictionary::remove(Elements names) {
   }
   if (kept.size() < held.size()) call_.store(word_, type_, kept);
   return (held.size() - kept.size()) / stride();
+}
+
+Dictionary::Edit& Dictionary::edit_of(std::string_view name) {
+  if (const std::optional<size_t> at = edited_index_.find(name)) return edits_[*at];
+  edited_.push_back(name);
+  Edit& edit = edits_.emplace_back();
+  const std::string key = map_ ? storage::tree::name_key(type_, name) : std::string();
+  if (const std::optional<std::string_view> value = map_ ? find_key(key) : find(name))
+    edit.stored = {*value, map_ ? expiry_of(key) : 0};
+  if (edit.stored && !lifetimes().has_ended(edit.stored->expiry_ms)) edit.after = edit.stored;
+  return edit;
+}
+
+void Dictionary::set_field(std::string_view name, const std::optional<storage::HashField>& field) {
+  if (field) check_element(name, field->value);
+  Edit& edit = edit_of(name);
+  edit.is_set |= edit.after || field;
+  edit.after = field;
+}
+
+void Dictionary::store_fields() {
+  constexpr uint64_t kWorkPerField = 40;
+  const auto first = std::ranges::find(edits_, true, &Edit::is_set);
+  if (first == edits_.end() || !call_.spend(kWorkPerField * edits_.size())) return;
+  if (!map_ && !first->after) {
+    Elements removed;
+    for (size_t i = 0; i < edits_.size(); ++i) {
+      if (edits_[i].is_set) removed.push_back(edited_[i]);
+    }
+    remove(std::move(removed));
+    return;
+  }
+  if (!map_) {
+    if (!call_.spend(kWorkPerField * size())) return;
+    const storage::TreeLimits& limits = call_.keyspace.limits;
+    auto root = bytes_.empty() ? storage::tree::fresh_root({}, limits)
+                               : storage::tree::root_of(type_, bytes_, limits);
+    if (!root) return call_.fail(kDamagedCollection);
+    map_.emplace(std::string_view(), new_root_ = *std::move(root), nullptr);
+  }
+  for (size_t i = 0; i < edits_.size(); ++i) {
+    storage::change_field(*map_, storage::tree::name_key(type_, edited_[i]), edits_[i].stored,
+                          edits_[i].after);
+  }
+  store_changes();
 }
 
 }  // namespace torc::node::commands

@@ -12,6 +12,7 @@
 #include "daemon/node/values/types/stream.h"
 #include "daemon/rdb/value_reader.h"
 #include "daemon/rdb/writer.h"
+#include "storage/fixed_bytes.h"
 
 namespace torc::node::commands {
 namespace {
@@ -38,7 +39,7 @@ void dump_stream(Call& call, std::string& out, uint16_t& version) {
   version = writer.append_to(out);
 }
 
-void dump_collection(Call& call, ValueType type, std::string& out) {
+void dump_collection(Call& call, ValueType type, std::string& out, uint16_t& version) {
   const auto begin = [&](StoredCollection& collection) {
     collection.expect_reply(collection.all());
     rdb::append_length(out, collection.size());
@@ -55,7 +56,15 @@ void dump_collection(Call& call, ValueType type, std::string& out) {
   } else {
     Dictionary names(call, 1, type);
     begin(names);
-    names.for_each([&](std::string_view name, std::string_view value) { add({name, value}); });
+    if (names.lifetimes().count == names.lifetimes().ended)
+      return names.for_each(
+          [&](std::string_view name, std::string_view value) { add({name, value}); });
+    out.front() = static_cast<char>(rdb::Code::kValkeyHashWithLifetimes);
+    version = rdb::kFirstValkeyVersion;
+    names.for_each_field([&](std::string_view name, storage::HashField field) {
+      add({name, field.value});
+      rdb::append_field_expiry(out, field.expiry_ms);
+    });
   }
 }
 
@@ -137,16 +146,21 @@ class Restorer final : public storage::StreamVisitor {
   }
 
   void add(const rdb::Element& element) {
-    const auto& [name, value, score, has_lifetime] = element;
-    if (has_lifetime)
-      call_.fail("ERR torc cannot store the lifetime of the field '" + escaped(name, 64) + "'");
+    const auto& [name, value, score, expiry_ms] = element;
     check_size("a field or member", name.size(), storage::kNameBytesMax);
     if (type_ == ValueType::kString) {
       check_size("the value", value.size(), kValueBytesMax);
     } else {
       check_size("an element", name.size() + value.size(), storage::kElementBytesMax);
     }
-    if (type_ == ValueType::kHash) return add_pair(name, value);
+    if (type_ == ValueType::kHash) {
+      constexpr size_t kLifetimeBytes = 64;  // of its two entries, beside the name in each
+      has_lifetimes_ |= expiry_ms != 0;
+      if (expiry_ms == 0 || grow(made_bytes_, kLifetimeBytes + 2 * name.size()))
+        add_pair(name, value);
+      if (!call_.failed()) storage::append_fixed(expiries_, expiry_ms);
+      return;
+    }
     if (!has_room(name.size() + value.size())) return;
     if (type_ == kSortedSet) return parts_.add(score + 0.0, name);  // -0 becomes 0
     parts_.add(type_ == ValueType::kSet ? name : value);
@@ -164,7 +178,20 @@ class Restorer final : public storage::StreamVisitor {
         return *ScoredMember::of(a) < *ScoredMember::of(b);
       });
     }
+    if (has_lifetimes_) return store_with_lifetimes(parts);
     call_.store(1, type_, type_ == ValueType::kSet ? names : parts);
+  }
+
+  void store_with_lifetimes(const Elements& parts) {
+    constexpr uint64_t kWorkPerPart = 20;
+    if (!call_.spend(kWorkPerPart * parts.size())) return;
+    CollectionWriter flat;
+    flat.add(parts);
+    flat.add(expiries_);
+    Keyspace& keyspace = call_.keyspace;
+    keyspace.has_read_time = true;
+    auto root = storage::root_with_lifetimes(flat.take(), keyspace.now_ms, keyspace.limits);
+    call_.put(1, root ? AtomicState{std::move(root), 0, type_} : AtomicState());
   }
 
   void store_stream(const Elements& parts) {
@@ -182,6 +209,8 @@ class Restorer final : public storage::StreamVisitor {
   Call& call_;
   ValueType type_ = ValueType::kString;
   CollectionWriter parts_;  // as in a flat value, but in any order; of a stream keys and values
+  std::string expiries_;    // of the fields of a hash
+  bool has_lifetimes_ = false;
   size_t count_ = 0;
   size_t unpacked_bytes_ = 0;
   size_t made_bytes_ = 0;
@@ -227,7 +256,7 @@ void dump(Call& call) {
   if (type == ValueType::kStream) {
     dump_stream(call, payload, version);
   } else if (storage::is_collection(type)) {
-    dump_collection(call, type, payload);
+    dump_collection(call, type, payload, version);
   } else if (const auto value = call.value(1, ValueType::kString);
              call.spend(value.size() / kBytesPerWork)) {
     rdb::append_string(payload, value);
@@ -252,7 +281,7 @@ void restore(Call& call) {
   Expiry expiry;
   if (ms > 0) (options.is_absolute ? expiry.at_ms : expiry.in_ms) = ms;
   call.key(1).state.expires_at_ms = 0;
-  set_expiry(call.key(1), expiry, call.keyspace);
+  if (call.exists(1)) set_expiry(call.key(1), expiry, call.keyspace);
   call.reply.simple("OK");
 }
 

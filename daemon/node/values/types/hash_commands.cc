@@ -66,7 +66,7 @@ void hincrby(Call& call) {
   int64_t sum = 0;
   if (__builtin_add_overflow(*before, number, &sum)) return call.fail(kOverflow);
   call.reply.integer(sum);
-  hash.put({call[2], std::to_string(sum)});
+  hash.put({call[2], std::to_string(sum)}, true);
 }
 
 void hincrbyfloat(Call& call) {
@@ -80,7 +80,7 @@ void hincrbyfloat(Call& call) {
   const auto text = float_text(*before + *number);
   if (!text) return call.fail(kNoFiniteSum);
   call.show(*text);
-  hash.put({call[2], *text});
+  hash.put({call[2], *text}, true);
 }
 
 void hrandfield(Call& call) {

@@ -13,15 +13,6 @@ namespace {
 
 constexpr const char* kSameKeys = "ERR source and destination objects are the same";
 
-// The times are those of AtomicState.
-bool may_expire(const ExpireOptions& options, uint64_t before, uint64_t after) {
-  if (options.if_none && before != 0) return false;
-  if (options.if_some && before == 0) return false;
-  // 0 is the latest of all.
-  if (options.if_later && after - 1 <= before - 1) return false;
-  return !options.if_earlier || after - 1 < before - 1;
-}
-
 // The name of Valkey's nearest form. REQUIRES: it has a value.
 std::string_view encoding_of(const AtomicState& state) {
   constexpr size_t kEmbeddedBytesMax = 44;
@@ -61,8 +52,8 @@ void expire(Call& call) {
   const ExpireOptions options =
       call.is(0, "PERSIST") ? ExpireOptions{.if_some = true} : expire_options(call);
   Key& key = call.key(1);
-  const bool is_set = key.state.value && may_expire(options, key.state.expires_at_ms,
-                                                    options.expiry.time_in(call.keyspace));
+  const bool is_set = key.state.value && options.allows(key.state.expires_at_ms,
+                                                        options.expiry.time_in(call.keyspace));
   call.reply.integer(is_set ? 1 : 0);
   if (is_set) set_expiry(key, options.expiry, call.keyspace);
 }

@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "storage/field_lifetimes.h"
+
 namespace torc::node::commands {
 
 namespace tree = storage::tree;
@@ -15,7 +17,7 @@ StoredCollection::StoredCollection(Call& call, size_t word, ValueType type)
     return;
   }
   map_.emplace(call.key(word).key_of_pages(), bytes_, call.keyspace.pages);
-  size_ = map_->size() / (type == ValueType::kSortedSet ? 2 : 1);
+  size_ = map_->names() / (type == ValueType::kSortedSet ? 2 : 1) - map_->lifetimes().ended;
   report_fault();
 }
 
@@ -27,7 +29,8 @@ void StoredCollection::expect_reply(Range range, bool are_whole) {
   const uint64_t content =
       tree::content_bytes(type_, map_->size(), map_->key_bytes(), map_->value_bytes());
   const uint64_t framing = type_ == ValueType::kSortedSet ? 32 : type_ == ValueType::kHash ? 16 : 8;
-  call_.expect_listing(count * kFrameBytesMin + (range == all() && are_whole ? content : 0),
+  const bool is_content = range == all() && are_whole && map_->lifetimes().count == 0;
+  call_.expect_listing(count * kFrameBytesMin + (is_content ? content : 0),
                        count * (content / size_ + 1 + framing));
 }
 
@@ -69,8 +72,8 @@ std::span<const std::string_view> StoredCollection::flat(Range range) {
   return elements.subspan(range.begin, range.size());
 }
 
-void StoredCollection::report_fault() {
-  switch (map_->fault()) {
+void StoredCollection::report(tree::OrderedMap::Fault fault) {
+  switch (fault) {
     case tree::OrderedMap::Fault::kNone:
       return;
     case tree::OrderedMap::Fault::kLacksPages:
@@ -146,7 +149,7 @@ std::vector<tree::Entry> StoredCollection::entries_at(std::span<const size_t> pl
       for (const Entry& entry : entries({first + place, first + place + 1})) found.push_back(entry);
     }
   } else if (!places.empty()) {
-    const auto every = entries({first, first + size_});
+    const auto every = entries({first, first + stored_size()});
     for (size_t i = 0; i < places.size() && !every.empty(); ++i) found.push_back(every[places[i]]);
   }
   return found;
@@ -154,16 +157,17 @@ std::vector<tree::Entry> StoredCollection::entries_at(std::span<const size_t> pl
 
 // The cursor is the lowest hash that is still to come, so a step ends between two hashes.
 StoredCollection::ScanStep StoredCollection::scan_names(const ScanOptions& options) {
+  const size_t names = stored_size();
   const auto rank_of_hash = [&](uint64_t hash) {
-    if (hash >= tree::kNameHashEnd) return size_;
-    return hash == 0 ? 0 : std::min(rank_of_key(tree::name_key_from(type_, hash)), size_);
+    if (hash >= tree::kNameHashEnd) return names;
+    return hash == 0 ? 0 : std::min(rank_of_key(tree::name_key_from(type_, hash)), names);
   };
   const size_t begin = rank_of_hash(options.cursor);
-  const auto first = entries({begin, begin + std::min(options.count, size_ - begin)});
+  const auto first = entries({begin, begin + std::min(options.count, names - begin)});
   if (first.empty()) return {};
   const uint64_t next = tree::hash_in(type_, first.back().key) + 1;
   const size_t end = std::max(rank_of_hash(next), begin + first.size());
-  return {entries({begin, end}), end == size_ ? 0 : next};
+  return {entries({begin, end}), end == names ? 0 : next};
 }
 
 bool StoredCollection::prefers_rebuild(size_t removed) const {
@@ -174,9 +178,12 @@ bool StoredCollection::prefers_rebuild(size_t removed) const {
 
 void StoredCollection::store_changes() {
   if (call_.is_void()) return;
-  if (map_->changed_size() == 0) return call_.put(word_, {});
+  const tree::Lifetimes& left = map_->changed_lifetimes();
+  if (map_->changed_size() == 2 * left.count + left.ended) return call_.put(word_, {});
   std::string root = map_->changed_root();
   report_fault();
+  if (left.count != 0)
+    report(storage::find_last_expiry(call_.key(word_).key_of_pages(), root, call_.keyspace.pages));
   if (map_->height() > 0 && root.size() > storage::kRootBytesMax) {
     return call_.fail("TOOBIG the changes to the " + std::string(storage::name_of(type_)) +
                       " would have more than 16 MiB: send fewer at once");

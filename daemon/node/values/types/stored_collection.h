@@ -30,6 +30,10 @@ class StoredCollection {
   // has only their names, or their values.
   void expect_reply(Range range, bool are_whole = true);
 
+  storage::tree::Lifetimes lifetimes() const {
+    return map_ ? map_->lifetimes() : storage::tree::Lifetimes();
+  }
+
   // Of the value and its pages.
   static uint64_t stored_bytes(Call& call, size_t word);
 
@@ -52,6 +56,8 @@ class StoredCollection {
 
   // ---- If it is a tree
 
+  // With the fields that have ended.
+  size_t stored_size() const { return size_ + map_->lifetimes().ended; }
   std::optional<std::string_view> find_key(std::string_view key);
   size_t rank_of_key(std::string_view key);
   // By their ranks in the map. They last until the next call.
@@ -76,7 +82,8 @@ class StoredCollection {
 
  private:
   // Passes the map's fault on to the call.
-  void report_fault();
+  void report_fault() { report(map_->fault()); }
+  void report(storage::tree::OrderedMap::Fault fault);
   bool spend_descent();
   // Calls `read` with the bytes of pages that it may go through, unless the call fails before.
   template <typename Read>

@@ -6,18 +6,6 @@
 namespace torc::node::commands {
 namespace {
 
-// The time in word `i`. `unit` is the option or command that says how it counts, such as PXAT.
-Expiry expiry_in_word(Call& call, size_t i, std::string_view unit, bool must_be_positive) {
-  const int64_t unit_ms = equals_word(unit.substr(0, 1), "P") ? 1 : 1000;
-  const bool is_absolute = equals_word(unit.substr(unit.size() - 2), "AT");
-  const int64_t time = call.integer(i);
-  if (time < (must_be_positive ? 1 : INT64_MIN / unit_ms) ||
-      time > (is_absolute ? INT64_MAX : kExpiryMsMax) / unit_ms)
-    call.fail("ERR invalid expire time in '" + lower_case(call[0]) + "' command");
-  if (call.failed()) return {};
-  return is_absolute ? Expiry{.at_ms = time * unit_ms} : Expiry{.in_ms = time * unit_ms};
-}
-
 // One of EX PX EXAT PXAT KEEPTTL PERSIST. As in Redis, the same one may stand there again, and the
 // last number counts; it is looked at once all options are known.
 struct ExpiryOption {
@@ -40,7 +28,7 @@ struct ExpiryOption {
   }
 
   Expiry expiry(Call& call) const {
-    return number != 0 ? expiry_in_word(call, number, word, true) : Expiry();
+    return number != 0 ? expiry_in_word(call, number, word, 1) : Expiry();
   }
 };
 
@@ -78,6 +66,18 @@ SetOptions set_options_from(Call& call, size_t first) {
 
 }  // namespace
 
+Expiry expiry_in_word(Call& call, size_t i, std::string_view unit, int64_t least) {
+  const bool is_ms = equals_word(unit.substr(0, 1), "P") || equals_word(unit.substr(0, 2), "HP");
+  const int64_t unit_ms = is_ms ? 1 : 1000;
+  const bool is_absolute = equals_word(unit.substr(unit.size() - 2), "AT");
+  const int64_t time = call.integer(i);
+  if (time < std::max(least, INT64_MIN / unit_ms) ||
+      time > (is_absolute ? INT64_MAX : kExpiryMsMax) / unit_ms)
+    call.fail("ERR invalid expire time in '" + lower_case(call[0]) + "' command");
+  if (call.failed()) return {};
+  return is_absolute ? Expiry{.at_ms = time * unit_ms} : Expiry{.in_ms = time * unit_ms};
+}
+
 SetOptions set_options(Call& call) {
   SetOptions options = set_options_from(call, 3);
   options.value = call[2];
@@ -93,12 +93,20 @@ SetOptions msetex_options(Call& call) {
 }
 
 SetOptions setex_options(Call& call) {
-  return {.value = call[3], .expiry = expiry_in_word(call, 2, call[0], true)};
+  return {.value = call[3], .expiry = expiry_in_word(call, 2, call[0], 1)};
 }
 
-ExpireOptions expire_options(Call& call) {
+bool ExpireOptions::allows(uint64_t before, uint64_t after) const {
+  if (if_none && before != 0) return false;
+  if (if_some && before == 0) return false;
+  // 0 is the latest of all.
+  if (if_later && after - 1 <= before - 1) return false;
+  return !if_earlier || after - 1 < before - 1;
+}
+
+ExpireOptions expire_conditions(Call& call, size_t end) {
   ExpireOptions options;
-  for (size_t i = 3; i < call.size() && !call.failed(); ++i) {
+  for (size_t i = 3; i < end && !call.failed(); ++i) {
     if (call.is(i, "NX")) {
       options.if_none = true;
     } else if (call.is(i, "XX")) {
@@ -115,8 +123,38 @@ ExpireOptions expire_options(Call& call) {
     call.fail("ERR NX and XX, GT or LT options at the same time are not compatible");
   if (options.if_later && options.if_earlier)
     call.fail("ERR GT and LT options at the same time are not compatible");
+  return options;
+}
+
+ExpireOptions expire_options(Call& call) {
+  ExpireOptions options = expire_conditions(call, call.size());
   // A time that has passed is as good as any: the key expires at once.
-  options.expiry = expiry_in_word(call, 2, call[0], false);
+  options.expiry = expiry_in_word(call, 2, call[0], INT64_MIN);
+  return options;
+}
+
+Expiry FieldOptions::expiry(Call& call) const {
+  return number != 0 ? expiry_in_word(call, number, unit, 0) : Expiry();
+}
+
+FieldOptions field_options(Call& call, size_t end) {
+  using enum SetOptions::Condition;
+  const bool sets = call.is(0, "HSETEX");
+  FieldOptions options;
+  ExpiryOption expiry;
+  for (size_t i = 2; i < end && !call.failed(); ++i) {
+    const bool is_of_key = call.is(i, "NX") || call.is(i, "XX");
+    if (sets && (is_of_key || call.is(i, "FNX") || call.is(i, "FXX"))) {
+      const auto wanted = call.is(i, "NX") || call.is(i, "FNX") ? kAbsent : kPresent;
+      auto& condition = is_of_key ? options.of_key : options.of_fields;
+      if (condition != kAlways && condition != wanted) call.fail(kSyntaxError);
+      condition = wanted;
+    } else if (!expiry.take(call, i) || i == end || expiry.word == (sets ? "PERSIST" : "KEEPTTL")) {
+      call.fail(kSyntaxError);
+    }
+  }
+  options.unit = expiry.word;
+  options.number = expiry.number;
   return options;
 }
 

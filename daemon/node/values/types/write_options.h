@@ -28,7 +28,25 @@ struct ExpireOptions {
   bool if_some = false;
   bool if_later = false;
   bool if_earlier = false;
+
+  // The times are those of AtomicState.
+  bool allows(uint64_t before, uint64_t after) const;
 };
+
+struct FieldOptions {
+  SetOptions::Condition of_key = SetOptions::Condition::kAlways;
+  SetOptions::Condition of_fields = SetOptions::Condition::kAlways;
+  std::string_view unit{};  // EX, PX, EXAT, PXAT, KEEPTTL, PERSIST or nothing
+  size_t number = 0;        // its word; 0: it has none
+
+  Expiry expiry(Call& call) const;
+};
+
+// The time in word `i`. `unit` is the option or command that says how it counts, such as PXAT.
+Expiry expiry_in_word(Call& call, size_t i, std::string_view unit, int64_t least);
+// These two read the words before `end`.
+ExpireOptions expire_conditions(Call& call, size_t end);  // without the expiry
+FieldOptions field_options(Call& call, size_t end);       // HSETEX HGETEX
 
 SetOptions set_options(Call& call);        // SET
 SetOptions setex_options(Call& call);      // SETEX PSETEX

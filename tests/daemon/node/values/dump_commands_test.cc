@@ -186,7 +186,8 @@ TEST_CASE("restore: a damaged payload is refused, or gives a sound value") {
         continue;
       }
       const AtomicState made = one.key.state;
-      REQUIRE((made.type == ValueType::kStream || storage::is_well_formed(made.type, *made.value)));
+      if (!made.value) continue;  // its only field has got a lifetime that is over
+      REQUIRE((storage::is_root(*made.value) || storage::is_well_formed(made.type, *made.value)));
       REQUIRE(one.run({"RESTORE", "k", "0", one.dump(), "REPLACE"}) == kOk);
       REQUIRE(one.key.state == made);
     }

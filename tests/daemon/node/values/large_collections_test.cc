@@ -93,6 +93,8 @@ struct Database {
 constexpr std::array kPatterns = std::to_array<const char*>({
     "HSET h * m n", "HSET h * m n", "HSETNX h m n", "HDEL h * m", "HMGET h * m", "HGETALL h",
     "HKEYS h", "HVALS h", "HLEN h", "HEXISTS h m", "HSTRLEN h m", "HINCRBY h m n",
+    "HSETEX h PXAT 5000 FIELDS 2 m n m n", "HPEXPIREAT h c FIELDS 3 m m m", "HGETDEL h FIELDS 2 m m",
+    "HPEXPIRETIME h FIELDS 3 m m m", "HGETEX h PERSIST FIELDS 2 m m",
     "HINCRBYFLOAT h m f", "HRANDFIELD h 100", "RPUSH l * m", "RPUSH l * m", "LPUSH l * m",
     "LPUSHX l m", "LPOP l", "RPOP l", "LPOP l c", "RPOP l c", "LMPOP 2 l l RIGHT COUNT c",
     "LMOVE l l LEFT RIGHT", "RPOPLPUSH l l", "LLEN l", "LINDEX l n", "LSET l n m", "LRANGE l n n",
