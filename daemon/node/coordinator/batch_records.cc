@@ -7,6 +7,7 @@
 #include "daemon/node/base/key_log.h"
 #include "daemon/node/coordinator/coordinator.h"
 #include "daemon/node/values/causal_write.h"
+#include "storage/field_lifetimes.h"
 #include "storage/intent.h"
 #include "storage/reconcile.h"
 
@@ -106,6 +107,11 @@ void Batch::judge_read(Row& row) {
     needs_value &= !is_over && !lacks_time;
   }
   if ((needs_value || key.lacks_value) && !held->is_whole()) return rounds_.fetch(row, *held);
+  // Only steps look at fields.
+  if (row.payer == Row::Payer::kRow && !is_weak && runtime_.keeps(Rule::kEndIsWritten) &&
+      storage::lifetimes_of(held->view()).first_ms <= key.past_ms) {
+    return go_on_with_ballot();
+  }
   for_each_of(is_weak || held->bytes == 0 || before ? 0 : round.answered & ~held->holders,
               [&](uint32_t owner) {
                 ++runtime_.metrics.read_repairs;

@@ -9,6 +9,7 @@
 #include "daemon/node/values/causal_write.h"
 #include "daemon/node/values/steps.h"
 #include "storage/decision.h"
+#include "storage/field_lifetimes.h"
 #include "storage/garbage.h"
 #include "storage/hlc.h"
 #include "storage/intent.h"
@@ -65,17 +66,17 @@ Outcome read_outcome(const GetRequest& request, Copy&& copy, const KeyRun& key, 
   if (is_found && request.bytes_max != 0 && copy.bytes > request.bytes_max)
     return {LargeReply{copy.bytes}};
   if (request.wanted == ValueKind::kCausal) return {causal_reply(request.key, record, key.past_ms)};
-  GetReply reply{
-      .found = is_found,
-      .record = {},
-      .value_offset = is_found ? copy.record.size() - record.value.size() : 0,
-      .expires_at_ms = static_cast<int64_t>(is_causal ? record.expires_at() : record.expiry_ms),
-      .now_ms = static_cast<int64_t>(run.begin_ms.value_or(0)),
-      .version = record.version,
-      .type = is_causal ? ValueType::kCausal : record.type,
-      .changed = KeyLog::of(record).changed,
-      .read_at = run.clock,
-      .flush = key.flush};
+  GetReply reply{.found = is_found,
+                 .record = {},
+                 .value_offset = is_found ? copy.record.size() - record.value.size() : 0,
+                 .expires_at_ms = static_cast<int64_t>(is_causal ? record.expires_at()
+                                                                 : storage::key_expiry_of(record)),
+                 .now_ms = static_cast<int64_t>(run.begin_ms.value_or(0)),
+                 .version = record.version,
+                 .type = is_causal ? ValueType::kCausal : record.type,
+                 .changed = KeyLog::of(record).changed,
+                 .read_at = run.clock,
+                 .flush = key.flush};
   reply.record = std::move(copy.record);
   return {std::move(reply)};
 }
@@ -113,6 +114,7 @@ Outcome Draft::run(const Command& command) {
     if (command.rewrite != Command::Rewrite::kNone) {
       must_store_ |= key_.had_lock || command.rewrite == Command::Rewrite::kFence;
       checkpoint();
+      end_fields();
       apply_dead_log();
     }
     return get(command);
@@ -148,7 +150,7 @@ void Draft::finish() {
   if (run_.need != Run::Need::kNothing) return;
   if (needs_checkpoint() && storage::generation_of(record_.value) == 0 && !write_pages()) return;
   key_.record = encode(key_.proofs);
-  key_.needs_checkpoint = needs_checkpoint();
+  key_.needs_checkpoint = needs_checkpoint() || storage::lifetimes_of(record_).ended != 0;
 }
 
 void Draft::need_value() {
@@ -194,9 +196,10 @@ bool Draft::write_pages() {
 
 Key Draft::key() {
   need_time_for(record_.expiry_ms);
+  end_fields();
   if (!record_.tombstone)
     return {.name = key_.name,
-            .state = {std::string(record_.value), record_.expiry_ms, record_.type}};
+            .state = {std::string(record_.value), storage::key_expiry_of(record_), record_.type}};
   if (!is_causal_) return {.name = key_.name};
   return {.name = key_.name,
           .state = {siblings_of(record_), record_.expires_at(), ValueType::kCausal}};
@@ -296,6 +299,8 @@ void Draft::set(AtomicState state) {
   if (is_causal_) replace_siblings({});
   if (!state.value) return remove();
   value_ = *std::move(state.value);
+  if (state.type == ValueType::kHash)
+    state.expires_at_ms = storage::stamp_expiry(value_, state.expires_at_ms);
   set(value_, state.expires_at_ms, state.type);
 }
 
@@ -313,6 +318,28 @@ void Draft::expire() {
     causal.siblings.clear();
     set_causal(std::move(causal));
   }
+  must_store_ |= run_.rules.keeps(Rule::kEndIsWritten);
+}
+
+// So is the end of a field, always: no floor of an owner knows of it.
+void Draft::end_fields() {
+  const storage::tree::Lifetimes lifetimes = storage::lifetimes_of(record_);
+  if (lifetimes.count == 0 || !has_value_) return;
+  need_time_for(lifetimes.first_ms);
+  const bool is_due = lifetimes.first_ms <= key_.past_ms;
+  if (!is_due && lifetimes.ended == 0) return;
+  checkpoint();
+  const bool may_remove = key_.ballot && !needs_checkpoint();
+  if (!is_due && !may_remove) return;
+  auto ended =
+      storage::end_fields(key_.name, record_.value, key_.past_ms, may_remove, effort_.pages);
+  if (!ended) {
+    if (ended.error().code() != StatusCode::kBusy)
+      run_.error = {ErrorReply::kError, ended.error().message()};
+    return;
+  }
+  record_.value = value_ = std::move(ended->root);
+  if (ended->shows_fewer && key_.ballot) log_.changed = key_.ballot.hlc;
   must_store_ |= run_.rules.keeps(Rule::kEndIsWritten);
 }
 
@@ -452,6 +479,7 @@ bool Draft::is_as_watched(const pb::AtomicCommand& command) const {
 
 Outcome Draft::apply_steps(const pb::AtomicCommand& command) {
   AtomicReply reply;
+  if (command.is_watched()) end_fields();
   if (command.is_watched() && !is_as_watched(command)) {
     reply.outcome.set_is_changed(true);
     return {std::move(reply)};

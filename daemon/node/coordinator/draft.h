@@ -60,6 +60,7 @@ class Draft {
   void set(std::string_view value, uint64_t expiry_ms, ValueType type);
   void set(AtomicState state);
   void expire();
+  void end_fields();
   // With its log applied; to be given to set_causal().
   storage::CausalValue take_causal();
   void set_causal(storage::CausalValue value);
