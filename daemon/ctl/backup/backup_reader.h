@@ -33,6 +33,8 @@ struct BackupKey {
   uint32_t partition = 0;
   std::span<const RecordLookup> stores{};
   storage::Database database = 0;
+  uint64_t gone_at_ms = expires_at_ms;  // earlier, if all fields of a hash expire before
+  uint64_t lead_ms = 0;                 // is yet to be taken off the expiries of its fields
 
   std::string stored_key() const { return storage::stored_key(database, key); }
   // As the command TYPE names it.

@@ -25,6 +25,7 @@
 #include "daemon/ctl/transfer/keyspace.h"
 #include "daemon/node/base/glob.h"
 #include "storage/collection.h"
+#include "storage/field_lifetimes.h"
 
 namespace torc::ctl {
 namespace {
@@ -68,6 +69,8 @@ std::optional<std::vector<std::string>> values_of(const BackupKey& key) {
   StoredPages pages(key.stores, key.partition);
   auto flat = storage::flat_of(key.type, key.stored_key(), value, pages, kFlatBytesMax);
   if (!flat) return std::nullopt;
+  if (storage::carries_lifetimes(key.type, *flat))
+    storage::shift_lifetimes(*flat, -static_cast<int64_t>(key.lead_ms));
   return std::vector{*std::move(flat)};
 }
 
@@ -104,8 +107,8 @@ class Restorer {
     for (const std::string& value : *values) bytes_ += value.size();
     bytes_ += key.key.size();
     std::vector<Key>& group = groups_[key.database];
-    group.push_back(
-        {std::string(key.key), key.is_causal, *std::move(values), key.expires_at_ms, key.type});
+    group.push_back({std::string(key.key), key.is_causal, *std::move(values), key.expires_at_ms,
+                     key.gone_at_ms, key.type});
     const bool is_full = group.size() >= kKeysWrittenAtOnce || bytes_ >= kWrittenBytesAtOnce;
     return is_full ? flush() : Outcome();
   }
@@ -156,11 +159,12 @@ class Restorer {
     bool is_causal;
     std::vector<std::string> values;
     uint64_t expires_at_ms;
+    uint64_t gone_at_ms;
     storage::ValueType type;
     bool is_there = false;  // in the cluster, before the restore
 
     bool has_expired(long long now_ms) const {
-      return expires_at_ms != 0 && expires_at_ms <= static_cast<uint64_t>(now_ms);
+      return gone_at_ms != 0 && gone_at_ms <= static_cast<uint64_t>(now_ms);
     }
   };
 
@@ -207,6 +211,11 @@ class Restorer {
       const auto at_ms =
           key.expires_at_ms == 0 ? 0LL : lead.added_to(static_cast<long long>(key.expires_at_ms));
       if (!at_ms) return std::unexpected(at_ms.error());
+      if (storage::carries_lifetimes(key.type, key.values.front())) {
+        const auto lead_ms = lead.added_to(0);
+        if (!lead_ms) return std::unexpected(lead_ms.error());
+        storage::shift_lifetimes(key.values.front(), *lead_ms);
+      }
       writes.push_back(write_of(key, *now_ms, *at_ms));
       if (key.is_causal && *at_ms != 0)
         expiries.push_back({"PEXPIREAT", key.key, std::to_string(*at_ms)});

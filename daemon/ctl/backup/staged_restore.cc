@@ -51,10 +51,12 @@ class Stager {
 
  private:
   Outcome fill() {
-    return give_stored(key_, [this](const KeyPiece& piece) -> Outcome {
+    return give_stored(key_, [this](KeyPiece piece) -> Outcome {
       flaw_ = piece.flaw;
       if (piece.is_abandoned) return {};
       staged_bytes_ += piece.bytes();
+      ExpiryLead lead(client_);
+      if (Outcome led = piece.add_lead_to_fields(lead); !led) return led;
       const auto sent = send(piece.commands_on(staging_key_));
       return sent ? Outcome() : std::unexpected(sent.error());
     });
@@ -63,8 +65,7 @@ class Stager {
   Ended unless_expired(End end) {
     const auto now_ms = fetch_time_ms(client_);
     if (!now_ms) return std::unexpected(now_ms.error());
-    const bool is_over =
-        key_.expires_at_ms != 0 && key_.expires_at_ms <= static_cast<uint64_t>(*now_ms);
+    const bool is_over = key_.gone_at_ms != 0 && key_.gone_at_ms <= static_cast<uint64_t>(*now_ms);
     return StagedRestore{is_over ? End::kExpired : end};
   }
 

@@ -5,6 +5,7 @@
 
 #include "storage/causal.h"
 #include "storage/collection.h"
+#include "storage/field_lifetimes.h"
 
 namespace torc::ctl {
 
@@ -18,7 +19,7 @@ StoredKeys::Outcome StoredKeys::add(std::string_view key, const storage::RecordV
   BackupKey found{
       .key = storage::plain_name(key), .is_causal = true, .database = storage::database_of(key)};
   if (const uint64_t at_ms = record.expires_at(); at_ms != 0)
-    found.expires_at_ms = at_ms - std::min(at_ms - 1, lead_ms_);
+    found.gone_at_ms = found.expires_at_ms = at_ms - std::min(at_ms - 1, lead_ms_);
   for (auto& sibling : causal->current()) found.values.push_back(std::move(sibling.value));
   return visitor_(found);
 }
@@ -35,15 +36,18 @@ StoredKeys::Outcome StoredKeys::visit(std::string_view key, const storage::Recor
                                       uint32_t partition) {
   if (!storage::is_root(record.value) && !storage::is_well_formed(record.type, record.value))
     return std::unexpected("a stored collection is malformed");
-  uint64_t expires_at_ms = record.expires_at();
-  if (expires_at_ms != 0) expires_at_ms -= std::min(expires_at_ms - 1, lead_ms_);
+  const auto by_clocks = [this](uint64_t ms) {
+    return ms == 0 ? 0 : ms - std::min(ms - 1, lead_ms_);
+  };
   return visitor_({.key = storage::plain_name(key),
                    .values = {std::string(record.value)},
-                   .expires_at_ms = expires_at_ms,
+                   .expires_at_ms = by_clocks(storage::key_expiry_of(record)),
                    .type = record.type,
                    .partition = partition,
                    .stores = stores_,
-                   .database = storage::database_of(key)});
+                   .database = storage::database_of(key),
+                   .gone_at_ms = by_clocks(record.expires_at()),
+                   .lead_ms = lead_ms_});
 }
 
 }  // namespace torc::ctl

@@ -1,5 +1,6 @@
 #include "daemon/ctl/backup/stored_pieces.h"
 
+#include <algorithm>
 #include <functional>
 #include <optional>
 #include <string>
@@ -8,6 +9,7 @@
 #include "daemon/ctl/backup/stored_pages.h"
 #include "daemon/ctl/transfer/stream_builder.h"
 
+#include "storage/field_lifetimes.h"
 #include "storage/stream.h"
 
 namespace torc::ctl {
@@ -47,11 +49,19 @@ Outcome give_stored(const BackupKey& key, const KeySink& sink) {
   const auto give_elements = [&](Words elements) {
     return end_batch(cutter.add_elements(elements));
   };
+  const auto give_fields = [&](Words elements, std::span<const uint64_t> expiries) {
+    std::vector<uint64_t> by_clocks;
+    for (const uint64_t ms : expiries)
+      by_clocks.push_back(ms == 0 ? 0 : ms - std::min(ms - 1, key.lead_ms));
+    return end_batch(cutter.add_elements(elements, by_clocks));
+  };
   StoredStream stream(key.key, cutter, end_batch);
   const std::string stored = key.stored_key();
   const Status walked =
       key.type == storage::ValueType::kStream
           ? storage::walk_stream(stored, key.values.front(), pages, stream)
+      : storage::tree::lifetimes_in(key.values.front()).count != 0
+          ? storage::walk_fields(stored, key.values.front(), pages, give_fields)
           : storage::walk_collection(key.type, stored, key.values.front(), pages, give_elements);
   if (!given) return given;
   return walked.ok() ? cutter.finish(at_ms) : cutter.abandon(walked.message());
