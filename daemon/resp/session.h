@@ -46,6 +46,7 @@ struct SocketFacts {
   int descriptor = -1;
   uint64_t age_seconds = 0;
   uint64_t idle_seconds = 0;
+  bool is_blocked = false;
 };
 
 // What the requests of an ended session hold until the Node has answered them.
@@ -73,6 +74,8 @@ class SessionEnv {
                                             const std::string& password) = 0;
 };
 
+class MonitorFeed;
+
 // The one node of the Redis Cluster that a client is told of.
 struct ClusterNode {
   std::string host;
@@ -88,6 +91,13 @@ struct SessionInfo {
   bool needs_user = false;               // nothing may run before AUTH
   std::optional<ClusterNode> cluster{};  // none: it is told of a standalone Redis
   CommandLogs logs{};
+  // Random for each daemon process, so that clients of different daemons show different ids.
+  uint64_t client_id_base = 0;
+  bool syncs_each_write = true;
+  MonitorFeed* monitor_feed = nullptr;
+
+  // What CLIENT ID answers.
+  uint64_t client_id() const { return client_id_base + id; }
 };
 
 struct Connection;
