@@ -61,7 +61,7 @@ void Scanner::on_scan(RequestId id, ScanRequest request) {
 void Scanner::on_keys(RequestId id, KeysRequest request) {
   add({.client = id,
        .wants_all = true,
-       .count = kKeysMax,
+       .count = UINT32_MAX,
        .pattern = std::move(request.pattern),
        .level = request.level,
        .database = request.database,
@@ -90,13 +90,17 @@ void Scanner::add(Call call) {
 void Scanner::begin(Call call) {
   last_number_ = last_number_ % UINT32_MAX + 1;
   Call& begun = calls_.emplace(last_number_, std::move(call)).first->second;
-  const Instant now = runtime_.now.at;
-  begun.ends_at = now + (begun.wants_all ? kKeysTimeMax : kScanTimeMax);
-  begun.timer = runtime_.deadlines.set(now + request_timeout(*cluster_.view) + kPagesFirst, *this,
-                                       last_number_);
+  begun.ends_at = begun.wants_all ? kNever : runtime_.now.at + kScanTimeMax;
+  set_timer(last_number_, begun);
   begun.glob.emplace(begun.pattern);
   begun.batch_max = batch_max_;
   read_on(last_number_, begun);
+}
+
+void Scanner::set_timer(uint32_t number, Call& call) {
+  runtime_.deadlines.cancel(call.timer);
+  call.timer = runtime_.deadlines.set(
+      runtime_.now.at + request_timeout(*cluster_.view) + kPagesFirst, *this, number);
 }
 
 uint32_t Scanner::share_of(const Call& call) const {
@@ -183,6 +187,7 @@ void Scanner::on_deadline(uint64_t cookie) {
 void Scanner::take_turn(uint32_t number) {
   Call& call = calls_.at(number);
   const Next next = call.is_answered ? Next::kNothing : take_pages(call);
+  if (call.wants_all && next != Next::kNothing) set_timer(number, call);
   if (next == Next::kTurn) return ready_.push_back(number);
   pages_awaited_ -= static_cast<uint32_t>(call.pages.size());
   if (next == Next::kBatch) return read_on(number, call);
@@ -268,13 +273,9 @@ Scanner::Next Scanner::end_batch(Call& call) {
     return Next::kBatch;
   }
   if (!call.wants_all) return finish(call, ScanReply{call.cursor, std::move(call.keys)});
-  return finish(call,
-                ErrorReply{ErrorReply::kError,
-                           enough    ? "KEYS looks at no more than " + std::to_string(kKeysMax) +
-                                           " keys, and there are more: use SCAN"
-                           : is_full ? "the keys that KEYS finds here have more than " +
-                                           std::to_string(kFoundBytesMax >> 20) + " MiB: use SCAN"
-                                     : kTooSlowWords});
+  return finish(call, ErrorReply{ErrorReply::kError,
+                                 "the keys that KEYS finds here have more than " +
+                                     std::to_string(kFoundBytesMax >> 20) + " MiB: use SCAN"});
 }
 
 Scanner::Next Scanner::finish(Call& call, Reply reply) {

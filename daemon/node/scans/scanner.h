@@ -23,7 +23,6 @@ namespace torc::node {
 class Scanner final : public Part {
  public:
   static constexpr uint32_t kCountMax = 10'000;  // of one SCAN
-  static constexpr uint32_t kKeysMax = 100'000;  // of the cluster, for KEYS
   // Running at once; more are refused. Clients' calls wait for a permit first (resp/budget.h).
   static constexpr size_t kCallsMax = 256;
   // Few keys are in many partitions, and a busy machine makes each batch wait for its turn.
@@ -34,9 +33,8 @@ class Scanner final : public Part {
   static constexpr uint32_t kPagesAtOnce = 512;  // of all calls, and one more for each
   // Of the keys that all calls have found.
   static constexpr size_t kFoundBytesMax = 48 << 20;
-  // After so long a SCAN answers what it has, and KEYS gives up.
+  // After so long a SCAN answers what it has. KEYS goes on while its pages come.
   static constexpr Duration kScanTimeMax = std::chrono::milliseconds(250);
-  static constexpr Duration kKeysTimeMax = std::chrono::seconds(4);
   // Long keys and long patterns must leave time for other requests: all calls together match so
   // many of Glob's steps in a second, and each so many before the next one has its turn. A batch
   // that fits into one turn waits for no other.
@@ -73,7 +71,7 @@ class Scanner final : public Part {
     // the pages to others.
     bool is_strict = false;
     Instant ends_at{};
-    Deadlines::Handle timer = 0;  // for the request's time limit, which no batch may outlast
+    Deadlines::Handle timer = 0;  // for the time limit of a SCAN, or of a batch of KEYS
     bool is_answered = false;     // it only waits for the end of its batch
 
     uint64_t begin = 0;  // as cursors
@@ -94,6 +92,7 @@ class Scanner final : public Part {
 
   void add(Call call);
   void begin(Call call);
+  void set_timer(uint32_t number, Call& call);
   // Of kPagesAtOnce; at least 1.
   uint32_t share_of(const Call& call) const;
   void read_on(uint32_t number, Call& call);
