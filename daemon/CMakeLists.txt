@@ -1,5 +1,5 @@
 # The core: pure protocol logic. It links neither libuv nor RocksDB.
-torc_protobuf(torc_node_proto PROTOS node/base/atomic.proto node/base/copies.proto node/base/health.proto
+torc_protobuf(torc_node_proto PROTOS node/base/atomic.proto node/base/clients.proto node/base/copies.proto node/base/health.proto
                       node/base/peer.proto node/base/plan.proto node/base/pubsub.proto
                       node/base/transition.proto node/identity/identity.proto node/moves/copy_state.proto node/repair/hints.proto
                LINK torc_membership_proto)
@@ -9,7 +9,7 @@ set(node_libraries torc_input torc_membership torc_placement torc_storage torc_r
                    absl::inlined_vector)
 file(GLOB_RECURSE request_sources CONFIGURE_DEPENDS node/*.cc)
 file(GLOB_RECURSE value_sources CONFIGURE_DEPENDS node/values/*.cc)
-file(GLOB cluster_sources CONFIGURE_DEPENDS node/epochs/*.cc node/health/*.cc node/identity/*.cc node/operators/*.cc)
+file(GLOB cluster_sources CONFIGURE_DEPENDS node/clients/*.cc node/epochs/*.cc node/health/*.cc node/identity/*.cc node/operators/*.cc)
 file(GLOB service_sources CONFIGURE_DEPENDS node/blocking/*.cc node/moves/*.cc node/pubsub/*.cc node/repair/*.cc
      node/scans/*.cc node/scripts/*.cc node/sentinel/*.cc)
 list(REMOVE_ITEM request_sources ${value_sources} ${cluster_sources} ${service_sources})

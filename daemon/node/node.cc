@@ -163,6 +163,8 @@ void Node::Impl::take(pb::Envelope& message, bool tells_health, Permit permit) {
     case Message::kHandoff:
       return repairer_.on_message(message);
     case Message::kInterests:
+      monitors_.on_interests();
+      [[fallthrough]];
     case Message::kInterestsAck:
     case Message::kPublications:
     case Message::kPublicationsAck:
@@ -171,6 +173,10 @@ void Node::Impl::take(pb::Envelope& message, bool tells_health, Permit permit) {
       return flusher_.on_order(message);
     case Message::kFlushReply:
       return flusher_.on_reply(message);
+    case Message::kClientsOrder:
+      return clients_.on_order(message);
+    case Message::kClientsReply:
+      return clients_.on_reply(from, message.clients_reply());
     case Message::kTagOrder:
       return tags_.on_order(message);
     case Message::kTagReply:
@@ -219,6 +225,10 @@ void Node::Impl::on_info(RequestId id, InfoRequest request) {
 bool Node::Impl::on_command(RequestId id, Request& request) {
   if (auto* info = std::get_if<InfoRequest>(&request)) {
     on_info(id, std::move(*info));
+    return true;
+  }
+  if (auto* const about_clients = std::get_if<ClientsRequest>(&request)) {
+    clients_.on_request(id, std::move(*about_clients));
     return true;
   }
   if (const auto* const question = std::get_if<SentinelRequest>(&request)) {
@@ -354,6 +364,8 @@ bool Node::Impl::refuses(RequestId id, const Request& request) {
 void Node::Impl::run_for_client(RequestId id, Request& request) {
   if (auto* keys = std::get_if<KeysRequest>(&request)) {
     scanner_.on_keys(id, std::move(*keys));
+  } else if (auto* random = std::get_if<RandomKeyRequest>(&request)) {
+    answer_random_key(runtime_, cluster_, id, std::move(*random));
   } else if (auto* script = std::get_if<ScriptRequest>(&request)) {
     scripts_.on_script(id, std::move(*script));
   } else if (auto* blocking = std::get_if<BlockingRequest>(&request)) {
@@ -708,6 +720,15 @@ void Node::on_storage_done(storage::StorageResult result, Now now) {
 }
 void Node::on_time(Now now) {
   impl_->input(now, [&] { impl_->on_time(); });
+}
+void Node::on_clients_selected(NodeId asker, pb::ClientsReply reply, Now now) {
+  impl_->input(now, [&] { impl_->clients().on_selected(asker, std::move(reply)); });
+}
+bool Node::is_monitored() {
+  return impl_->monitors().are_any();
+}
+void Node::on_monitored(std::string& lines, Now now) {
+  impl_->input(now, [&] { impl_->monitors().show(lines); });
 }
 void Node::on_peer_lost(const Address& peer, membership::StreamLoss loss, Now now) {
   impl_->input(now, [&] { impl_->on_peer_lost(peer, loss); });

@@ -34,12 +34,19 @@ class Node {
   // May move the contents out of `message`.
   void on_peer_message(pb::Envelope& message, Now now);
   // Answered exactly once: within the request timeout, unless a large record of it is still moving
-  // then, or it is a BlockingRequest. Any other request cannot be cancelled: when its client has
-  // disconnected, the caller drops the answer. Small ones wait for on_time(), which is due at once,
-  // and then begin together.
+  // then, or it is a BlockingRequest or KEYS. Any other request cannot be cancelled: when its
+  // client has disconnected, the caller drops the answer. Small ones wait for on_time(), which is
+  // due at once, and then begin together.
   void on_command(RequestId id, Request&& request, Now now);
   void on_storage_done(storage::StorageResult result, Now now);
   void on_time(Now now);
+  // What has come of Env::select_clients().
+  void on_clients_selected(NodeId asker, pb::ClientsReply reply, Now now);
+  // A client of the cluster runs MONITOR. To be asked before answers and messages are sent.
+  bool is_monitored();
+  // Commands of this daemon's clients, for those. If `lines` stays as it is, it is to be given
+  // again later. REQUIRES: is_monitored().
+  void on_monitored(std::string& lines, Now now);
   // The stream to this address broke or cannot be made; what was sent on it may be lost.
   void on_peer_lost(const Address& peer, membership::StreamLoss loss, Now now);
   // A host name in --join has another address now; `former` is none if it had no address.

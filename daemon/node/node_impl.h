@@ -12,6 +12,8 @@
 #include "daemon/node/base/time_state.h"
 #include "daemon/node/base/topology_hooks.h"
 #include "daemon/node/blocking/waiters.h"
+#include "daemon/node/clients/client_desk.h"
+#include "daemon/node/clients/monitors.h"
 #include "daemon/node/coordinator/coordinator.h"
 #include "daemon/node/epochs/agreement_link.h"
 #include "daemon/node/epochs/autopilot.h"
@@ -58,6 +60,7 @@
 #include "daemon/node/repair/repairer.h"
 #include "daemon/node/replica/page_server.h"
 #include "daemon/node/replica/replica.h"
+#include "daemon/node/scans/random_key.h"
 #include "daemon/node/scans/scanner.h"
 #include "daemon/node/scripts/script_desk.h"
 #include "daemon/node/sentinel/sentinel.h"
@@ -127,6 +130,8 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
     waiters_.drain();
   }
   void on_clients_gone() { drain_.on_clients_gone(); }
+  ClientDesk& clients() { return clients_; }
+  Monitors& monitors() { return monitors_; }
   bool is_draining() const { return drain_.stage() != Drain::Stage::kServing; }
   bool is_drained() const { return drain_.stage() == Drain::Stage::kDrained; }
   void shutdown() { gossip_.leave(); }
@@ -180,7 +185,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   size_t operations_running() const {
     return coordinator_.running() + stand_ins_.running() + scanner_.running() + status_.running() +
            changes_.running() + backups_.running() + time_desk_.running() + flusher_.running() +
-           broker_.running() + scripts_.running() + tags_.running();
+           broker_.running() + scripts_.running() + tags_.running() + clients_.running();
   }
 
   void on_heard(const pb::Envelope& message, bool tells_health);
@@ -301,6 +306,8 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
       }};
   ChangeDesk changes_{runtime_, cluster_, time_, status_, propose_};
   TagDesk tags_{runtime_, cluster_};
+  ClientDesk clients_{runtime_, cluster_};
+  Monitors monitors_{runtime_, cluster_, broker_};
   MemberEvents events_{runtime_, cluster_, [this](std::string event) {
                          broker_.announce(kMembersChannel, std::move(event));
                        }};

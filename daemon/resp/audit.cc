@@ -13,7 +13,7 @@ bool is_audited(const node::Request& request) {
     return script->verb == node::ScriptRequest::Verb::kFlush ||
            script->verb == node::ScriptRequest::Verb::kRemoveLibraries;
   if (const auto* clients = std::get_if<node::ClientsRequest>(&request))
-    return clients->verb != node::ClientsRequest::Verb::kList;
+    return clients->order.verb() == pb::ClientsOrder::KILL;
   if (const auto* backup = std::get_if<node::BackupRequest>(&request)) {
     using enum storage::BackupStep::Kind;
     return backup->hold_ms || backup->step.kind == kCreate || backup->step.kind == kDelete;

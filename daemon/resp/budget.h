@@ -37,6 +37,7 @@ class Budget {
   explicit Budget(const BudgetLimits& limits = {}, size_t shares = 1)
       : commands(limits.command_bytes / shares),
         reports(limits.report_bytes / shares),
+        surveys(limits.report_bytes / shares),
         scans(limits.scan_bytes / shares),
         answers(limits.answer_bytes / shares),
         listings(limits.listing_bytes / shares),
@@ -50,6 +51,7 @@ class Budget {
   // A session takes the first for a command, and the others in the order of its replies.
   node::Semaphore commands;
   node::Semaphore reports;
+  node::Semaphore surveys;  // of clients; they can wait for a member, and INFO must not
   node::Semaphore scans;
   node::Semaphore answers;
   node::Semaphore listings;
@@ -76,8 +78,8 @@ class Budget {
 
   // As node::Semaphore::grant().
   void grant() {
-    for (node::Semaphore* const one :
-         {&answers, &listings, &medium_answers, &scans, &reports, &commands, &medium_commands})
+    for (node::Semaphore* const one : {&answers, &listings, &medium_answers, &scans, &reports,
+                                       &surveys, &commands, &medium_commands})
       one->grant();
   }
 

@@ -18,38 +18,74 @@ std::string last_command_of(const Connection& connection, CommandNumber number) 
   return lower_case(command.name) + (has_verb ? "|" + lower_case(connection.client_verb) : "");
 }
 
+std::string flags_of(const Connection& connection, const SocketFacts& socket) {
+  std::string flags;
+  if (connection.subscriptions.monitors > 0) flags += 'O';
+  if (connection.subscriptions.of_pubsub() > 0) flags += 'P';
+  if (connection.transaction.is_open) flags += 'x';
+  if (socket.is_blocked) flags += 'b';
+  return flags.empty() ? "N" : flags;
+}
+
+bool has_trait(const Connection& connection, const pb::ClientFilter& filter) {
+  using Filter = pb::ClientFilter;
+  const std::string& text = filter.text();
+  const uint64_t number = filter.numbers().empty() ? 0 : filter.numbers(0);
+  const std::string& remote = connection.info.remote;
+  switch (filter.kind()) {
+    case Filter::ID:
+      return std::ranges::binary_search(filter.numbers(), connection.info.client_id());
+    case Filter::MAXAGE:
+      return connection.usage().socket.age_seconds >= number;
+    case Filter::IDLE:
+      return connection.usage().socket.idle_seconds >= number;
+    case Filter::DB:
+      return connection.database == number;
+    case Filter::TYPE:
+      return text == (connection.subscriptions.of_pubsub() > 0 ? "pubsub" : "normal");
+    case Filter::USER:
+      return !connection.is_stranger() && text == connection.user_name();
+    case Filter::ADDR:
+      return text == remote;
+    case Filter::LADDR:
+      return text == connection.info.local;
+    case Filter::IP:
+      return remote.starts_with(remote.starts_with('[') ? "[" + text + "]:" : text + ":");
+    case Filter::NAME:
+      return text == connection.names.name;
+    case Filter::LIB_NAME:
+      return text == connection.names.library;
+    case Filter::LIB_VER:
+      return text == connection.names.library_version;
+    case Filter::FLAGS:
+      return text.find_first_not_of(flags_of(connection, connection.usage().socket)) == text.npos;
+    default:  // no connection has a capability
+      return false;
+  }
+}
+
 }  // namespace
 
-bool is_selected(const Connection& connection, const node::ClientsRequest& request) {
-  const auto passes = [](const std::optional<std::string>& wanted, std::string_view value) {
-    return !wanted || *wanted == value;
-  };
-  return (request.ids.empty() || std::ranges::binary_search(request.ids, connection.info.id)) &&
-         request.spared != connection.info.id &&
-         passes(request.type, connection.subscriptions.all() > 0 ? "pubsub" : "normal") &&
-         passes(request.user, connection.user_name()) &&
-         !(request.user && connection.is_stranger()) &&
-         passes(request.remote, connection.info.remote) &&
-         passes(request.local, connection.info.local) &&
-         connection.usage().socket.age_seconds >= request.age_seconds_min;
+bool is_selected(const Connection& connection, const pb::ClientsOrder& order) {
+  return std::ranges::all_of(order.filters(), [&](const pb::ClientFilter& filter) {
+    return has_trait(connection, filter) != filter.is_negated();
+  });
 }
 
 std::string client_line(const Connection& connection) {
   const Usage usage = connection.usage();
   const Transaction& transaction = connection.transaction;
   const node::SubscriptionCounts& subscriptions = connection.subscriptions;
-  const std::string flags =
-      std::string(subscriptions.all() > 0 ? "P" : "") + (transaction.is_open ? "x" : "");
   using std::to_string;
   const auto fields = std::to_array<std::pair<std::string_view, std::string>>(
-      {{"id", to_string(connection.info.id)},
+      {{"id", to_string(connection.info.client_id())},
        {"addr", connection.info.remote},
        {"laddr", connection.info.local},
        {"fd", to_string(usage.socket.descriptor)},
        {"name", connection.names.name},
        {"age", to_string(usage.socket.age_seconds)},
        {"idle", to_string(usage.socket.idle_seconds)},
-       {"flags", flags.empty() ? "N" : flags},
+       {"flags", flags_of(connection, usage.socket)},
        {"db", to_string(connection.database)},
        {"sub", to_string(subscriptions.channels)},
        {"psub", to_string(subscriptions.patterns)},

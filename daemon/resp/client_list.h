@@ -1,4 +1,4 @@
-// What CLIENT LIST, CLIENT INFO and CLIENT KILL make of one connection. Nothing is changed. Called
+// What CLIENT LIST, INFO, KILL and UNBLOCK make of one connection. Nothing is changed. Called
 // on the thread of that connection.
 #pragma once
 
@@ -9,8 +9,8 @@
 
 namespace torc::resp {
 
-// Whether it passes all filters of the request.
-bool is_selected(const Connection& connection, const node::ClientsRequest& request);
+// Whether it passes all filters of the order.
+bool is_selected(const Connection& connection, const pb::ClientsOrder& order);
 
 // One line with the fields of Redis 7.0 in their order, and the two of CLIENT SETINFO.
 std::string client_line(const Connection& connection);

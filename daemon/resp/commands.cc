@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "daemon/resp/commands/handlers.h"
+#include "daemon/resp/monitor_feed.h"
 #include "daemon/resp/permissions.h"
 #include "daemon/resp/refusals.h"
 #include "daemon/resp/wire.h"
@@ -18,8 +19,9 @@ namespace {
 // clang-format off
 constexpr auto kOwnCommands = std::to_array<Command>({
     {{"ACL", -2, "noscript loading stale", {}, "", "Who this connection speaks for (WHOAMI only)"}, handlers::acl},
+    {{"ASKING", 1, "fast", {}, "connection", "Changes nothing: any daemon takes any key"}, handlers::accept},
     {{"AUTH", -2, "noscript loading stale fast no_auth", {}, "connection", "Logs in, with a password or a user and a password"}, handlers::auth},
-    {{"CLIENT", -2, "noscript loading stale", {}, "connection", "Names this connection, lists or closes those of this daemon"}, handlers::client},
+    {{"CLIENT", -2, "noscript loading stale", {}, "connection", "Names this connection, lists or closes those of the cluster"}, handlers::client},
     {{"CLUSTER", -2, "stale", {}, "", "At the port of --redis-cluster: describes a Redis Cluster of one node"}, handlers::cluster},
     {{"COMMAND", -1, "loading stale", {}, "connection", "Describes the commands"}, handlers::command},
     {{"COMMANDLOG", -2, "admin loading stale", {}, "", "The slow commands of this daemon, and its large requests and replies"}, handlers::commandlog},
@@ -38,13 +40,15 @@ constexpr auto kOwnCommands = std::to_array<Command>({
     {{"FUNCTION", -2, "noscript", {}, "scripting", "Loads, lists or removes the cluster's libraries of functions"}, handlers::function},
     {{"HELLO", -1, "noscript loading stale fast no_auth", {}, "connection", "Chooses the protocol version"}, handlers::hello},
     {{"INFO", -1, "readonly loading stale", {}, "", "Describes this daemon"}, handlers::info},
-    {{"KEYS", 2, "readonly", {}, "keyspace", "All keys that match a pattern, in a small cluster"}, handlers::keys},
+    {{"KEYS", 2, "readonly", {}, "keyspace", "All keys that match a pattern"}, handlers::keys},
     {{"LASTSAVE", 1, "loading stale fast", {}, "", "The time until which acknowledged writes are on disk"}, handlers::lastsave},
+    {{"MONITOR", 1, "admin noscript loading stale", {}, "", "Receives the commands of the cluster's clients"}, handlers::monitor},
     {{"MULTI", 1, "noscript loading stale fast", {}, "transaction", "Queues the following commands for EXEC"}, handlers::multi},
     {{"PSUBSCRIBE", -2, "pubsub noscript loading stale", {}, "pubsub", "Receives the messages of all channels that match"}, handlers::subscribe},
     {{"PUBSUB", -2, "pubsub loading stale", {}, "pubsub", "Channels and subscribers of the whole cluster"}, handlers::pubsub},
     {{"PUNSUBSCRIBE", -1, "pubsub noscript loading stale", {}, "pubsub", "Ends PSUBSCRIBE"}, handlers::subscribe},
     {{"QUIT", -1, "noscript loading stale fast no_auth", {}, "connection", "Closes the connection"}, handlers::quit},
+    {{"RANDOMKEY", 1, "readonly", {}, "keyspace", "Some key of the database"}, handlers::random_key},
     {{"READONLY", 1, "loading stale fast", {}, "connection", "Changes nothing: any daemon takes any key"}, handlers::accept},
     {{"READWRITE", 1, "loading stale fast", {}, "connection", "Changes nothing: any daemon takes any key"}, handlers::accept},
     {{"RESET", 1, "noscript loading stale fast no_auth", {}, "connection", "Forgets what was set on this connection"}, handlers::reset},
@@ -189,6 +193,16 @@ bool run(const Command& command, const Arguments& arguments, Connection& connect
   return !is_queued && !action.is_refused;
 }
 
+// A login has a password, and what is refused may have one. Redis leaves out operators' commands.
+void show_to_monitors(const Command& command, const Arguments& arguments,
+                      const Connection& connection, const Action& action) {
+  MonitorFeed* const feed = connection.info.monitor_feed;
+  if (feed == nullptr || !feed->is_watched()) return;
+  if (is_error(action) || command.needs_no_user() || command.flags.starts_with("admin")) return;
+  const node::Database database = connection.transaction.database.value_or(connection.database);
+  feed->add(monitor_line(database, connection.info.remote, arguments));
+}
+
 }  // namespace
 
 std::span<const Command> commands() {
@@ -213,6 +227,7 @@ void interpret(const Arguments& arguments, Connection& connection, Action& actio
     answer_error("NOAUTH Authentication required.", action);
   } else if (command != nullptr) {
     has_run = run(*command, arguments, connection, action);
+    show_to_monitors(*command, arguments, connection, action);
   } else if (const auto refusal = refusal_of(arguments[0])) {
     answer_error(*refusal, action);
   } else {

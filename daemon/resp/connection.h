@@ -57,7 +57,9 @@ struct Connection {
     return storage::stored_key(database, name);
   }
   // In RESP2 a reply could not be told from a message, so few commands are taken.
-  bool is_listening() const { return subscriptions.all() > 0 && protocol == Protocol::kResp2; }
+  bool is_listening() const {
+    return subscriptions.of_pubsub() > 0 && protocol == Protocol::kResp2;
+  }
   // It has to log in before anything else.
   bool is_stranger() const { return info.needs_user && user == nullptr; }
   std::string_view user_name() const { return user == nullptr ? kDefaultUser : user->name; }

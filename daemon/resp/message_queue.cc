@@ -17,6 +17,7 @@ size_t MessageQueue::Message::shared_bytes() const {
 }
 
 void MessageQueue::Message::write_head(std::string& out) const {
+  if (publication->is_for_monitors()) return;
   ReplyWriter writer(out, protocol);
   writer.push(pattern ? 4 : 3);
   writer.bulk(pattern ? "pmessage" : publication->is_sharded() ? "smessage" : "message");

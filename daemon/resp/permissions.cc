@@ -103,15 +103,21 @@ bool is_permitted(const User& user, const Command& command, const Arguments& arg
   if (command.group == "scripting" && !user.may_read && !user.may_write)
     return refuse(user, command, "write", action);
   // A program may have put values into the text of a script.
-  if (command.handler == handlers::script && equals_word(arguments[1], "LIST") &&
+  if (command.handler == handlers::script &&
+      (equals_word(arguments[1], "LIST") || equals_word(arguments[1], "SHOW")) &&
       !(user.may_read && user.may_use_all())) {
-    answer_error("NOPERM 'script list' is for users who may read all keys", action);
+    answer_error(
+        "NOPERM 'script " + lower_case(arguments[1]) + "' is for users who may read all keys",
+        action);
     return false;
   }
-  if ((command.handler == handlers::slowlog || command.handler == handlers::commandlog) &&
-      equals_word(arguments[1], "GET") && !(user.may_read && user.may_use_all())) {
-    answer_error("NOPERM '" + lower_case(command.name) +
-                     " get' shows values, and is for users who may read all keys",
+  const bool reads_log =
+      (command.handler == handlers::slowlog || command.handler == handlers::commandlog) &&
+      equals_word(arguments[1], "GET");
+  if ((reads_log || command.handler == handlers::monitor) &&
+      !(user.may_read && user.may_use_all())) {
+    answer_error("NOPERM '" + lower_case(command.name) + (reads_log ? " get" : "") +
+                     "' shows values, and is for users who may read all keys",
                  action);
     return false;
   }

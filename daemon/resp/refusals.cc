@@ -20,12 +20,16 @@ constexpr auto kGroups = std::to_array<Group>({
      " FAILOVER "},
     {"is not needed, since every write is stored on disk: for a copy, use `torc backup`",
      " BGREWRITEAOF BGSAVE SAVE "},
-    {"is for the internals of Redis: look at torc with INFO, SLOWLOG or `torc status`", " DEBUG "},
+    {"is for the internals of Redis: look at torc with INFO, SLOWLOG or `torc status`",
+     " DEBUG PFDEBUG PFSELFTEST "},
     {"is for modules, and torc loads none: put the logic into a script, and use EVAL", " MODULE "},
     {"would have to move all keys of two databases at one moment: have the clients SELECT the "
      "other one",
      " SWAPDB "},
-    {"is not available in this version of torc", " RANDOMKEY "},
+    {"is not available: copy keys to a Redis with `torc export`, or with DUMP and RESTORE",
+     " MIGRATE "},
+    {"is not available: send the daemon SIGTERM, or remove it with `torc leave`", " SHUTDOWN "},
+    {"is not available: look at SLOWLOG, INFO commandstats or the metrics", " LATENCY "},
 });
 
 }  // namespace

@@ -112,6 +112,10 @@ void render(Rendering rendering, node::Reply& reply, ReplyWriter writer) {
       }
       return;
     }
+    case Rendering::kKey: {
+      const std::vector<std::string>& keys = as<node::ScanReply>(reply).keys;
+      return keys.empty() ? writer.null() : writer.bulk(storage::plain_name(keys.front()));
+    }
     case Rendering::kNumber:
       return writer.integer(as<node::IntegerReply>(reply).value);
     case Rendering::kTime: {

@@ -24,6 +24,7 @@ enum class Rendering : uint8_t {
   kScan,            // the next cursor and the keys
   kScanOfAll,       // likewise, each key behind the number of its database
   kKeys,            // the keys alone
+  kKey,             // the first of them, or null
   kNumber,          // DBSIZE
   kTime,            // TIME: seconds, and microseconds of the second
   kVerbatim,        // INFO

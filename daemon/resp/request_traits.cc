@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "daemon/node/base/node_config.h"
+#include "daemon/node/values/script_record.h"
 
 namespace torc::resp {
 namespace {
@@ -28,15 +29,17 @@ bool returns_value(const node::Request& request) {
 Need need_of(const node::Request& request, Budget& budget) {
   constexpr size_t kListBytes = 128 << 10;  // of members, or of keys
   constexpr size_t kRingBytes = 1 << 20;
-  if (is_one_of<node::ScanRequest, node::KeysRequest>(request)) return {&budget.scans, kListBytes};
+  if (is_one_of<node::ScanRequest, node::KeysRequest, node::RandomKeyRequest>(request))
+    return {&budget.scans, kListBytes};
   // One can take a tenth of a second at a stretch.
-  if (is_one_of<node::PlanRequest, node::ClientsRequest>(request))
-    return {&budget.reports, budget.reports.limit()};
+  if (is_one_of<node::PlanRequest>(request)) return {&budget.reports, budget.reports.limit()};
+  if (is_one_of<node::ClientsRequest>(request)) return {&budget.surveys, budget.surveys.limit()};
   const auto* const script = std::get_if<node::ScriptRequest>(&request);
   using enum node::ScriptRequest::Verb;
   if (script != nullptr &&
       (script->verb == kList || script->verb == kListLibraries || script->verb == kDumpLibraries))
     return {&budget.reports, budget.reports.limit()};
+  if (script != nullptr && script->verb == kShow) return {&budget.reports, node::kScriptBytesMax};
   if (is_one_of<node::RingRequest>(request)) return {&budget.reports, kRingBytes};
   const auto* const migration = std::get_if<node::MigrationRequest>(&request);
   if (is_one_of<node::StatusRequest, node::HotKeysRequest, node::TopicsRequest>(request) ||

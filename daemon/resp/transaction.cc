@@ -99,7 +99,10 @@ void Transaction::add_question(node::Request question, Rendering rendering) {
     for (const std::string& section : info->sections) words += sizeof section + section.size();
   }
   if (const auto* const clients = std::get_if<node::ClientsRequest>(&question))
-    words = clients->ids.size() * sizeof(uint64_t);
+    words = clients->order.SpaceUsedLong();
+  if (const auto* const script = std::get_if<node::ScriptRequest>(&question)) {
+    for (const std::string& word : script->words) words += sizeof word + word.size();
+  }
   if (!takes_command(words)) return;
   questions.push_back(std::move(question));
   answers.push_back({.rendering = rendering, .is_question = true});

@@ -78,8 +78,11 @@ EventLoop::EventLoop(EventLoopConfig config)
                                            static_cast<PeerEvents&>(*this));
   gossip_ = std::make_unique<GossipSocket>(&loop_, buffer_,
                                            [this](pb::Envelope& message) { on_message(message); });
-  clients_ = std::make_unique<ClientPool>(&loop_, buffer_, config_.clients, config_.access,
-                                          ServerFacts{config_.node.version, config_.redis_cluster},
+  // Clients in JavaScript and Lua hold an id in a double.
+  constexpr uint64_t kClientIdBases = uint64_t{1} << 52;
+  const ServerFacts facts{config_.node.version, config_.redis_cluster, random_() % kClientIdBases,
+                          config_.durability_sync};
+  clients_ = std::make_unique<ClientPool>(&loop_, buffer_, config_.clients, config_.access, facts,
                                           static_cast<CommandSink&>(*this));
   node_ = std::make_unique<node::Node>(config_.node, static_cast<node::Env&>(*this));
 }
@@ -163,6 +166,12 @@ void EventLoop::submit(storage::StorageRequest request) {
 
 void EventLoop::answer(node::RequestId request, node::Reply reply) {
   answers_.emplace_back(request, std::move(reply));
+}
+
+void EventLoop::select_clients(NodeId asker, const pb::ClientsOrder& order) {
+  clients_->select(order, [this, asker](pb::ClientsReply reply) {
+    if (running_) node_->on_clients_selected(asker, std::move(reply), now());
+  });
 }
 
 void EventLoop::set_cluster(uint64_t cluster_id) {
@@ -313,6 +322,7 @@ void EventLoop::flush() {
     const bool has_run = run_due();  // the batches of this turn begin
     const bool has_read = read_cached();
     follow_drain();  // first, or the commands behind a wait that it has ended would run
+    feed_monitors();
     deliver_answers();
     clients_->flush();
     if (answers_.empty() && !has_read && !has_run && node_->next_deadline() > now().at) break;
@@ -358,6 +368,19 @@ void EventLoop::deliver_lost() {
   for (const auto& [peer, loss] : std::exchange(lost_, {})) {
     if (running_) node_->on_peer_lost(peer, loss, now());
   }
+}
+
+void EventLoop::feed_monitors() {
+  SharedMonitorFeed& feed = clients_->monitor_feed();
+  feed.set_watched(running_ && node_->is_monitored());
+  if (!feed.is_watched()) {
+    std::string().swap(monitored_);
+    return;
+  }
+  if (!monitored_.empty()) node_->on_monitored(monitored_, now());
+  if (!monitored_.empty()) return;
+  monitored_ = feed.take();
+  if (!monitored_.empty()) node_->on_monitored(monitored_, now());
 }
 
 void EventLoop::deliver_answers() {

@@ -88,6 +88,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   void submit(storage::StorageRequest request) override;
   void answer(node::RequestId request, node::Reply reply) override;
   uint64_t random() override { return random_(); }
+  void select_clients(NodeId asker, const pb::ClientsOrder& order) override;
   void set_cluster(uint64_t cluster_id) override;
   void log(node::LogLevel level, std::string_view text) override;
   void stop(node::ExitCode code, std::string_view reason) override;
@@ -110,6 +111,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   bool run_due();
   bool read_cached();
   void deliver_results();
+  void feed_monitors();
   void deliver_answers();
   void deliver_lost();
   void arm_timer();
@@ -156,6 +158,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   Instant armed_for_ = kNever;
   std::unordered_map<node::RequestId, StatusBoard::Question> questions_;
   uint32_t last_question_ = 0;
+  std::string monitored_;      // lines that the Node has not taken yet
   uint64_t placed_epoch_ = 0;  // of the file PLACE
   bool was_ready_ = false;     // since the start
   DiskWatch disk_watch_;

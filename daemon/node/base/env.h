@@ -49,6 +49,9 @@ class Env {
   // Once for each request, and for each message to a subscriber (MessageReply).
   virtual void answer(RequestId request, Reply reply) = 0;
   virtual uint64_t random() = 0;
+  // Answered by Node::on_clients_selected with the same asker. Only called if some daemon of the
+  // cluster is given a ClientsRequest.
+  virtual void select_clients(NodeId /*asker*/, const pb::ClientsOrder& /*order*/) {}
 
   // From now on, frames carry this cluster id and frames of other clusters are refused.
   virtual void set_cluster(uint64_t cluster_id) = 0;

@@ -26,6 +26,8 @@ Payload payload_of(const pb::Envelope& message) {
               message.handoff().operation()};
     case pb::Envelope::kPageReply:
       return {message.page_reply().keys().size(), message.page_reply().operation()};
+    case pb::Envelope::kClientsReply:
+      return {message.clients_reply().lines().size(), message.clients_reply().operation()};
     case pb::Envelope::kInterests:
       return {message.ByteSizeLong(), message.interests().version()};
     case pb::Envelope::kPublications:

@@ -17,6 +17,7 @@
 
 #include "daemon/node/base/atomic.pb.h"
 #include "daemon/node/base/change_steps.h"
+#include "daemon/node/base/clients.pb.h"
 #include "daemon/node/base/glob.h"
 #include "membership/address.h"
 #include "membership/instant.h"
@@ -208,6 +209,7 @@ struct ScriptRequest {
     kLoad,
     kExists,
     kList,
+    kShow,
     kFlush,
     // Of FUNCTION.
     kLoadLibrary,
@@ -222,6 +224,12 @@ struct ScriptRequest {
   pb::LibraryChange::Kind change = pb::LibraryChange::APPEND;
   bool with_code = false;  // of kListLibraries
   Protocol protocol = Protocol::kResp2;
+
+  bool only_reads() const {
+    using enum Verb;
+    return verb == kExists || verb == kList || verb == kShow || verb == kListLibraries ||
+           verb == kDumpLibraries || verb == kCountLibraries;
+  }
 };
 
 // FLUSHDB and FLUSHALL. It may have to wait for another one first.
@@ -247,9 +255,15 @@ struct ScanRequest {
   std::optional<ValueType> type{};       // of plain values; none: any
   std::optional<Database> database = 0;  // none: all
 };
-// KEYS: all keys of this pattern, or an error when there are too many to look at.
+// KEYS: all keys of this pattern, or an error when they are too many.
 struct KeysRequest {
   std::string pattern;
+  Level level;
+  VisibleKeys visible{};
+  Database database = 0;
+};
+// Answered by a ScanReply with one key, or none.
+struct RandomKeyRequest {
   Level level;
   VisibleKeys visible{};
   Database database = 0;
@@ -261,7 +275,7 @@ struct HotKeysRequest {
 };
 
 // What a client can subscribe to; and kKey, which only a daemon does (blocking/wakeups.h).
-enum class TopicKind : uint8_t { kChannel, kPattern, kShardChannel, kKey };
+enum class TopicKind : uint8_t { kChannel, kPattern, kShardChannel, kKey, kMonitor };
 
 // Each daemon tells its own clients there what it learns of the members.
 constexpr std::string_view kMembersChannel = "__torc__:members";
@@ -323,21 +337,11 @@ struct SentinelRequest {
   Protocol protocol = Protocol::kResp2;
 };
 
-// CLIENT LIST and CLIENT KILL. The server of the clients answers it, not the Node.
+// CLIENT LIST, KILL and UNBLOCK, about the whole cluster. A list is answered by a TextReply, the
+// others by the number of connections.
 struct ClientsRequest {
-  enum class Verb : uint8_t {
-    kList,     // answered by a TextReply
-    kKill,     // by their number
-    kKillOne,  // by a TextReply in RESP, or an error if there is none
-  } verb = Verb::kList;
-  // A connection must pass each filter that is set.
-  std::vector<uint64_t> ids{};  // sorted
-  uint32_t spared = 0;          // an id
-  std::optional<std::string> type{};
-  std::optional<std::string> user{};
-  std::optional<std::string> remote{};
-  std::optional<std::string> local{};
-  uint64_t age_seconds_min = 0;
+  pb::ClientsOrder order{};
+  bool needs_one = false;  // else the answer is an error
 };
 
 struct OwnersRequest {
@@ -449,12 +453,12 @@ struct BackupRequest {
 
 using Request =
     std::variant<GetRequest, PutRequest, CausalPutRequest, AtomicRequest, ScanRequest, KeysRequest,
-                 OwnersRequest, RingRequest, SizeRequest, StatusRequest, InfoRequest, TimeRequest,
-                 PlanRequest, CommitRequest, AbortRequest, MigrationRequest, RepairRequest,
-                 AcceptLossRequest, BackupRequest, AutopilotRequest, HotKeysRequest,
-                 TransactionRequest, ScriptRequest, FlushRequest, PublishRequest, SubscribeRequest,
-                 TopicsRequest, ClientsRequest, TagRequest, BlockingRequest, UnblockRequest,
-                 SentinelRequest, DurabilityRequest>;
+                 RandomKeyRequest, OwnersRequest, RingRequest, SizeRequest, StatusRequest,
+                 InfoRequest, TimeRequest, PlanRequest, CommitRequest, AbortRequest,
+                 MigrationRequest, RepairRequest, AcceptLossRequest, BackupRequest,
+                 AutopilotRequest, HotKeysRequest, TransactionRequest, ScriptRequest, FlushRequest,
+                 PublishRequest, SubscribeRequest, TopicsRequest, ClientsRequest, TagRequest,
+                 BlockingRequest, UnblockRequest, SentinelRequest, DurabilityRequest>;
 
 template <typename... Kinds>
 bool is_one_of(const Request& request) {
@@ -554,13 +558,16 @@ struct SubscriptionCounts {
   size_t channels = 0;
   size_t patterns = 0;
   size_t shard_channels = 0;
+  size_t monitors = 0;  // 1 after MONITOR
 
   size_t& of(TopicKind kind) {
+    if (kind == TopicKind::kMonitor) return monitors;
     return kind == TopicKind::kChannel   ? channels
            : kind == TopicKind::kPattern ? patterns
                                          : shard_channels;
   }
-  size_t all() const { return channels + patterns + shard_channels; }
+  size_t of_pubsub() const { return channels + patterns + shard_channels; }
+  size_t all() const { return of_pubsub() + monitors; }
 };
 struct SubscribeReply {
   std::string text;                    // in RESP

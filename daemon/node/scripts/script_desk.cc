@@ -209,6 +209,9 @@ void ScriptDesk::on_script(RequestId id, ScriptRequest request) {
       writer.array(request.words.size());
       for (const std::string& sha : request.words)
         writer.integer(cache_.find(sha) != nullptr ? 1 : 0);
+    } else if (request.verb == ScriptRequest::Verb::kShow) {
+      const std::string* const script = cache_.find(request.words.front());
+      script != nullptr ? writer.bulk(*script) : writer.error(kNoScript);
     } else if (request.verb == ScriptRequest::Verb::kList) {
       writer.array(cache_.all().size());
       for (const auto& [sha, script] : cache_.all()) writer.bulk(script);
@@ -226,6 +229,7 @@ void ScriptDesk::on_script(RequestId id, ScriptRequest request) {
                  });
     case ScriptRequest::Verb::kExists:
     case ScriptRequest::Verb::kList:
+    case ScriptRequest::Verb::kShow:
       return cache_.refresh(std::move(answer));
     case ScriptRequest::Verb::kFlush:
       return cache_.flush(std::move(answer));

@@ -197,7 +197,7 @@ void hello(const Arguments& arguments, Connection& connection, Action& action) {
   writer.bulk("proto");
   writer.integer(static_cast<int>(protocol));
   writer.bulk("id");
-  writer.integer(connection.info.id);
+  writer.integer(static_cast<int64_t>(connection.info.client_id()));
   writer.bulk("mode");
   writer.bulk(connection.info.cluster ? "cluster" : "standalone");
   writer.bulk("role");
@@ -208,8 +208,8 @@ void hello(const Arguments& arguments, Connection& connection, Action& action) {
 
 void client(const Arguments& arguments, Connection& connection, Action& action) {
   constexpr auto kVerbs =
-      std::to_array<std::string_view>({"SETNAME", "GETNAME", "ID", "SETINFO", "LIST", "INFO",
-                                       "KILL", "UNBLOCK", "REPLY", "NO-EVICT", "NO-TOUCH"});
+      std::to_array<std::string_view>({"SETNAME", "GETNAME", "ID", "SETINFO", "CAPA", "LIST",
+                                       "INFO", "KILL", "UNBLOCK", "REPLY", "NO-EVICT", "NO-TOUCH"});
   const auto* const known = std::ranges::find_if(
       kVerbs, [&](std::string_view word) { return equals_word(arguments[1], word); });
   const std::string_view verb = connection.client_verb = known != kVerbs.end() ? *known : "";
@@ -225,8 +225,10 @@ void client(const Arguments& arguments, Connection& connection, Action& action) 
   if (verb == "GETNAME" && size == 2) {
     return connection.names.name.empty() ? writer.null() : writer.bulk(connection.names.name);
   }
-  if (verb == "ID" && size == 2) return writer.integer(connection.info.id);
+  if (verb == "ID" && size == 2)
+    return writer.integer(static_cast<int64_t>(connection.info.client_id()));
   if (verb == "SETINFO" && size == 4) return client_setinfo(arguments, connection, action);
+  if (verb == "CAPA" && size > 2) return answer_ok(connection, action);  // torc never redirects
   if (verb == "INFO" && size == 2) return writer.verbatim(client_line(connection));
   if (verb == "REPLY" && size == 3) return client_reply(arguments[2], connection, action);
   if (verb == "LIST") return client_list(arguments, connection, action);
@@ -240,10 +242,11 @@ void client(const Arguments& arguments, Connection& connection, Action& action) 
     return answer_error("ERR syntax error", action);
   }
   if (!verb.empty()) return answer_wrong_arity("client|" + lower_case(verb), action);
-  answer_refusal("ERR unknown subcommand '" + escaped(arguments[1], 64) +
-                     "': torc knows CLIENT SETNAME GETNAME ID SETINFO LIST INFO KILL UNBLOCK REPLY "
-                     "NO-EVICT NO-TOUCH",
-                 action);
+  answer_refusal(
+      "ERR unknown subcommand '" + escaped(arguments[1], 64) +
+          "': torc knows CLIENT SETNAME GETNAME ID SETINFO CAPA LIST INFO KILL UNBLOCK REPLY "
+          "NO-EVICT NO-TOUCH",
+      action);
 }
 
 }  // namespace handlers

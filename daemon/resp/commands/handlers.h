@@ -78,6 +78,7 @@ TORC_HANDLER(watch);
 TORC_HANDLER(unwatch);
 // scan_commands.cc
 TORC_HANDLER(keys);
+TORC_HANDLER(random_key);
 TORC_HANDLER(scan);
 TORC_HANDLER(scan_all);
 TORC_HANDLER(hot_keys);
@@ -96,6 +97,7 @@ TORC_HANDLER(client);
 TORC_HANDLER(client_list);
 TORC_HANDLER(client_kill);
 TORC_HANDLER(client_unblock);
+TORC_HANDLER(monitor);
 // server_commands.cc
 TORC_HANDLER(command);
 TORC_HANDLER(config);

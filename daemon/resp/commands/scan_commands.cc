@@ -92,6 +92,12 @@ void hot_keys(const Arguments& /*arguments*/, Connection& connection, Action& ac
   action.request = node::HotKeysRequest{keys_of(connection.user)};
 }
 
+void random_key(const Arguments& /*arguments*/, Connection& connection, Action& action) {
+  request(
+      node::RandomKeyRequest{connection.read_level, keys_of(connection.user), connection.database},
+      Rendering::kKey, action);
+}
+
 void keys(const Arguments& arguments, Connection& connection, Action& action) {
   action.kind = Action::Kind::kRequest;
   action.rendering = Rendering::kKeys;

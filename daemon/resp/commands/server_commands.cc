@@ -21,7 +21,7 @@ struct Setting {
 };
 std::vector<Setting> settings_of(const SessionInfo& info) {
   std::vector<Setting> settings = {
-      {"appendfsync", "always"},
+      {"appendfsync", info.syncs_each_write ? "always" : "everysec"},
       {"appendonly", "yes"},
       {"cluster-enabled", info.cluster ? "yes" : "no"},
       {"databases", std::to_string(info.cluster ? 1 : node::kDatabases)},
@@ -176,6 +176,26 @@ void answer_docs(const Arguments& arguments, ReplyWriter& writer) {
   for (const Command* command : wanted) write_docs(*command, writer);
 }
 
+// COMMAND LIST [FILTERBY MODULE name | ACLCAT category | PATTERN pattern]
+void answer_names(const Arguments& arguments, ReplyWriter& writer, Action& action) {
+  const bool is_filtered = arguments.size() == 5 && equals_word(arguments[2], "FILTERBY") &&
+                           arguments[4].size() <= node::kPatternBytesMax;
+  const std::string by = is_filtered ? lower_case(arguments[3]) : "";
+  if (arguments.size() > 2 && by != "module" && by != "aclcat" && by != "pattern")
+    return answer_error("ERR syntax error", action);
+  const std::string wanted = is_filtered ? lower_case(arguments[4]) : "*";
+  const node::Glob pattern(wanted);
+  std::vector<std::string> names;
+  for (const Command& each : commands()) {
+    std::string name = lower_case(each.name);
+    if (by == "aclcat" ? (categories_of(each) + " ").contains("@" + wanted + " ")
+                       : by != "module" && pattern.matches(name))
+      names.push_back(std::move(name));
+  }
+  writer.array(names.size());
+  for (const std::string& name : names) writer.bulk(name);
+}
+
 void write_commands(ReplyWriter& writer) {
   writer.array(commands().size());
   for (const Command& command : commands()) write_command(command, writer);
@@ -195,11 +215,7 @@ void command(const Arguments& arguments, Connection& connection, Action& action)
   }
   if (equals_word(what, "GETKEYS")) return answer_keys(arguments, writer, action);
   if (equals_word(what, "DOCS")) return answer_docs(arguments, writer);
-  if (equals_word(what, "LIST") && arguments.size() == 2) {
-    writer.array(commands().size());
-    for (const Command& each : commands()) write_lower(each.name, writer);
-    return;
-  }
+  if (equals_word(what, "LIST")) return answer_names(arguments, writer, action);
   if (!equals_word(what, "INFO")) {
     return answer_refusal("ERR unknown subcommand '" + escaped(what, 64) +
                               "': torc knows COMMAND COUNT DOCS GETKEYS INFO LIST",

@@ -17,10 +17,13 @@ bool is_backdated(const node::Request& request) {
 }
 
 // It only describes the daemon or the cluster, so it need not be a part of the atomic step.
-bool is_question(const Command& command, const Arguments& arguments) {
+bool is_question(const Command& command, const Arguments& arguments, const Action& action) {
+  if (command.handler == handlers::script || command.handler == handlers::function)
+    return std::get<node::ScriptRequest>(action.request).only_reads();
   return command.handler == handlers::time || command.handler == handlers::info ||
          command.handler == handlers::dbsize || command.handler == handlers::wait ||
          command.handler == handlers::waitaof || command.handler == handlers::lastsave ||
+         command.handler == handlers::random_key ||
          (command.handler == handlers::client && equals_word(arguments[1], "LIST"));
 }
 
@@ -55,8 +58,10 @@ void queue(const Command& command, const Arguments& arguments, Connection& conne
   const bool is_step = is_request && node::command_of(action.request) != nullptr;
   if (is_request && is_backdated(action.request)) {
     transaction.refuse(": its commands happen now, and none can have AT");
-  } else if (!is_text && !is_step && !is_question(command, arguments)) {
+  } else if (!is_text && !is_step && !is_question(command, arguments, action)) {
+    const bool has_verb = command.group == "scripting" || command.handler == handlers::client;
     transaction.refuse(": '" + lower_case(command.name) +
+                       (has_verb ? "|" + lower_case(arguments[1]) : "") +
                        "' is no change or read of given keys, and cannot be in a transaction");
   }
   const bool was_refused = !transaction.refusal.empty();

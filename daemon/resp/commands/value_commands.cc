@@ -253,11 +253,14 @@ void script(const Arguments& arguments, Connection& /*connection*/, Action& acti
   } else if (what == "list") {
     if (arguments.size() != 2) return answer_wrong_arity("script|list", action);
     asked.verb = Verb::kList;
+  } else if (what == "show") {
+    if (arguments.size() != 3) return answer_wrong_arity("script|show", action);
+    asked = {Verb::kShow, {lower_case(arguments[2].substr(0, 64))}};
   } else if (what == "kill") {
     return answer_error(kNotBusy, action);
   } else if (what != "flush") {
     return answer_refusal("ERR unknown subcommand '" + escaped(arguments[1], 64) +
-                              "': torc knows SCRIPT LOAD EXISTS LIST FLUSH",
+                              "': torc knows SCRIPT LOAD EXISTS SHOW LIST FLUSH",
                           action);
   } else if (arguments.size() > 3 || (arguments.size() == 3 && !equals_word(arguments[2], "SYNC") &&
                                       !equals_word(arguments[2], "ASYNC"))) {

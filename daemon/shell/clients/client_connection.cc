@@ -52,7 +52,10 @@ resp::SessionInfo session_info(uint32_t id, const Address& remote, const Address
           server.version,
           needs_user,
           is_cluster ? server.cluster : std::nullopt,
-          logs};
+          logs,
+          server.client_id_base,
+          server.syncs_each_write,
+          server.monitor_feed};
 }
 
 }  // namespace
@@ -167,7 +170,8 @@ bool ClientConnection::has_unread_bytes() {
 resp::SocketFacts ClientConnection::socket_facts() const {
   const uint64_t now_ms = uv_now(socket_->loop);
   resp::SocketFacts facts{.age_seconds = (now_ms - accepted_ms_) / 1000,
-                          .idle_seconds = (now_ms - std::max(accepted_ms_, last_read_ms_)) / 1000};
+                          .idle_seconds = (now_ms - std::max(accepted_ms_, last_read_ms_)) / 1000,
+                          .is_blocked = is_blocked_};
   uv_fileno(reinterpret_cast<const uv_handle_t*>(socket_.get()), &facts.descriptor);
   return facts;
 }

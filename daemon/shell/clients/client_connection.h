@@ -33,6 +33,10 @@ enum class ClientStop {
 struct ServerFacts {
   std::string version;
   std::optional<resp::ClusterNode> cluster{};  // for those that connect to its port
+  // As in resp::SessionInfo.
+  uint64_t client_id_base = 0;
+  bool syncs_each_write = true;
+  resp::MonitorFeed* monitor_feed = nullptr;
 };
 
 class ClientConnection : private resp::SessionEnv {
@@ -99,6 +103,7 @@ class ClientConnection : private resp::SessionEnv {
   bool has_subscribed() const { return has_subscribed_; }  // at any time
   // The Node is told that nobody waits for the command that blocks, if there is one.
   void cancel_blocked();
+  bool is_blocked() const { return is_blocked_; }
   // Since when it has a backlog behind unread answers, or a command that blocks; 0: it has not.
   uint64_t backlog_stuck_since_ms() const;
   // Its own limit, or that of all clients, lets its backlog grow no more.

@@ -13,21 +13,10 @@ constexpr int kBacklog = 1024;
 constexpr size_t kArrivingMax = 64;
 constexpr uint64_t kReloadMs = 250;
 
-node::Reply reply_about(const SelectedClients& selected, node::ClientsRequest::Verb verb) {
-  using enum node::ClientsRequest::Verb;
-  if (verb == kKill) return node::IntegerReply{std::ssize(selected)};
-  if (verb == kKillOne && selected.empty())
-    return node::ErrorReply{node::ErrorReply::kError, "No such client"};
-  if (verb == kKillOne) return node::TextReply{"+OK\r\n"};
-  node::TextReply list;
-  for (const std::string& line : selected | std::views::values) list.text += line;
-  return list;
-}
-
 }  // namespace
 
 ClientPool::ClientPool(uv_loop_t* loop, ReadBuffer& buffer, const ClientLimits& limits,
-                       const ClientAccess& access, const ServerFacts& facts, CommandSink& sink)
+                       const ClientAccess& access, ServerFacts facts, CommandSink& sink)
     : loop_(loop), access_(access), sink_(sink) {
   totals_.slow_log.configure(limits.slow_log);
   reloader_ = make_handle(uv_timer_init, loop, this);
@@ -41,9 +30,11 @@ ClientPool::ClientPool(uv_loop_t* loop, ReadBuffer& buffer, const ClientLimits& 
     take_commands();
     answer_surveys();
   });
+  monitor_feed_.wake = [this] { wake_->notify(); };
+  facts.monitor_feed = &monitor_feed_;
   if (limits.threads == 0) {
-    server_ = std::make_unique<ClientServer>(loop, buffer, limits, access, facts, 0, totals_,
-                                             static_cast<CommandSink&>(*this));
+    server_ =
+        std::make_unique<ClientServer>(loop, buffer, limits, access, facts, 0, totals_, sink_);
     return;
   }
   for (unsigned i = 0; i < limits.threads; ++i) {
@@ -79,21 +70,18 @@ void ClientPool::stop(ClientStop step) {
 void ClientPool::take_commands() {
   for (const auto& thread : threads_) {
     thread->take_commands(commands_);
-    for (auto& [id, request] : commands_) on_command(id, std::move(request));
+    for (auto& [id, request] : commands_) sink_.on_command(id, std::move(request));
     commands_.clear();
   }
 }
 
-void ClientPool::on_command(node::RequestId id, node::Request&& request) {
-  const auto* const asked = std::get_if<node::ClientsRequest>(&request);
-  if (asked == nullptr) return sink_.on_command(id, std::move(request));
-  const uint32_t caller = node::connection_of(id);
-  Survey& survey = surveys_.emplace_back(Survey{id, asked->verb});
-  for (const auto& thread : threads_) survey.parts.push_back(thread->select(*asked, caller));
+void ClientPool::select(const pb::ClientsOrder& order, std::function<void(pb::ClientsReply)> then) {
+  Survey& survey = surveys_.emplace_back(Survey{order.operation(), std::move(then)});
+  for (const auto& thread : threads_) survey.parts.push_back(thread->select(order));
   if (!server_) return;
-  // Not now: the server is in the middle of serving a connection.
+  // Not now: the server may be in the middle of serving a connection.
   survey.parts.push_back(
-      std::async(std::launch::deferred, &ClientServer::select, server_.get(), *asked, caller));
+      std::async(std::launch::deferred, &ClientServer::select, server_.get(), order));
   wake_->notify();
 }
 
@@ -106,7 +94,11 @@ void ClientPool::answer_surveys() {
     surveys_.pop_front();
     SelectedClients selected;
     for (auto& part : survey.parts) selected.merge(part.get());
-    on_reply(survey.id, reply_about(selected, survey.verb));
+    pb::ClientsReply reply;
+    reply.set_operation(survey.operation);
+    reply.set_count(selected.size());
+    for (const std::string& line : selected | std::views::values) *reply.mutable_lines() += line;
+    survey.then(std::move(reply));
   }
 }
 

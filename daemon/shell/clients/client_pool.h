@@ -7,6 +7,7 @@
 
 #include <deque>
 #include <expected>
+#include <functional>
 #include <future>
 #include <memory>
 #include <string>
@@ -15,17 +16,18 @@
 #include "daemon/shell/clients/client_server.h"
 #include "daemon/shell/clients/client_thread.h"
 #include "daemon/shell/clients/message_meter.h"
+#include "daemon/shell/clients/shared_monitor_feed.h"
 #include "daemon/shell/listener.h"
 #include "daemon/shell/wake.h"
 #include "membership/address.h"
 
 namespace torc::shell {
 
-class ClientPool : private CommandSink {
+class ClientPool {
  public:
   ClientPool(uv_loop_t* loop, ReadBuffer& buffer, const ClientLimits& limits,
-             const ClientAccess& access, const ServerFacts& facts, CommandSink& sink);
-  ~ClientPool() override;
+             const ClientAccess& access, ServerFacts facts, CommandSink& sink);
+  ~ClientPool();
 
   // Each call adds a listener.
   std::expected<Address, std::string> listen(const Address& address);
@@ -39,17 +41,19 @@ class ClientPool : private CommandSink {
   // Writes ready output, or passes it on. Call once per turn of the loop.
   void flush();
 
+  // Has all servers carry out the order. `then` is called in a later turn of the loop.
+  void select(const pb::ClientsOrder& order, std::function<void(pb::ClientsReply)> then);
+  SharedMonitorFeed& monitor_feed() { return monitor_feed_; }
   ClientStats stats() const;
 
  private:
-  // A ClientsRequest, with what each server makes of it.
+  // An order, with what each server makes of it.
   struct Survey {
-    node::RequestId id;
-    node::ClientsRequest::Verb verb;
+    uint64_t operation;
+    std::function<void(pb::ClientsReply)> then;
     std::vector<std::future<SelectedClients>> parts{};
   };
 
-  void on_command(node::RequestId id, node::Request&& request) override;
   void answer_surveys();
   void accept(uv_os_sock_t socket);
   void take_commands();
@@ -59,6 +63,7 @@ class ClientPool : private CommandSink {
   CommandSink& sink_;
   ClientTotals totals_;
   MessageMeter messages_{totals_};
+  SharedMonitorFeed monitor_feed_;
   std::deque<Survey> surveys_;
   std::unique_ptr<ClientServer> server_;  // null when there are threads
   std::unique_ptr<Wake> wake_;

@@ -127,19 +127,30 @@ void ClientServer::on_reply_to_closed(uint32_t id) {
   closed_.erase(at);
 }
 
-SelectedClients ClientServer::select(const node::ClientsRequest& request, uint32_t caller) {
-  const bool is_list = request.verb == node::ClientsRequest::Verb::kList;
+SelectedClients ClientServer::select(const pb::ClientsOrder& order) {
+  using Order = pb::ClientsOrder;
+  using enum node::UnblockRequest::Verb;
   SelectedClients selected;
   for (const auto& [id, connection] : connections_) {
-    if (resp::is_selected(connection->settings(), request))
-      selected.emplace(id, is_list ? resp::client_line(connection->settings()) : "");
+    if (!resp::is_selected(connection->settings(), order)) continue;
+    if (order.verb() == Order::LIST) {
+      selected.emplace(id, resp::client_line(connection->settings()));
+    } else if (order.verb() == Order::KILL) {
+      selected.emplace(id, "");
+    } else if (connection->is_blocked()) {
+      selected.emplace(id, "");
+      sink_.on_command(
+          node::first_request_of(kNoClient),
+          node::UnblockRequest{order.verb() == Order::UNBLOCK ? kTimeout : kError, id});
+    }
   }
-  if (is_list) return selected;
+  if (order.verb() != Order::KILL) return selected;
   for (const uint32_t id : selected | std::views::keys) {
-    if (id == caller) {
-      connections_.at(id)->stop(ClientStop::kFinish);
+    const auto at = connections_.find(id);
+    if (at->second->settings().info.client_id() == order.caller()) {
+      at->second->stop(ClientStop::kFinish);
     } else {
-      end(connections_.find(id));
+      end(at);
     }
   }
   return selected;

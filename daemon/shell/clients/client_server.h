@@ -80,7 +80,7 @@ struct ClientTotals {
   SharedSlowLog large_replies{resp::kLargeLogSettings};
 };
 
-// Connections by their ids, each with its line if the request is for a list.
+// Connections by their ids, each with its line if the order is for a list.
 using SelectedClients = std::map<uint32_t, std::string>;
 
 class CommandSink {
@@ -111,8 +111,8 @@ class ClientServer : private ClientConnection::Owner {
   void add(UvHandle<uv_tcp_t> socket);
 
   void on_reply(node::RequestId id, node::Reply&& reply);
-  // Lists or ends the connections that the request selects. That of `caller` ends after its answer.
-  SelectedClients select(const node::ClientsRequest& request, uint32_t caller);
+  // Carries out the order, and returns the connections that it has met.
+  SelectedClients select(const pb::ClientsOrder& order);
   // Writes ready output and ends finished connections. Call once per turn of the loop.
   void flush();
   // REQUIRES: not kNone; no client is added afterwards.

@@ -65,10 +65,9 @@ void ClientThread::add(uv_os_sock_t socket) {
   wake_->notify();
 }
 
-std::future<SelectedClients> ClientThread::select(const node::ClientsRequest& request,
-                                                  uint32_t caller) {
+std::future<SelectedClients> ClientThread::select(const pb::ClientsOrder& order) {
   const std::lock_guard lock(mutex_);
-  selections_in_.emplace_back([this, request, caller] { return server_->select(request, caller); });
+  selections_in_.emplace_back([this, order] { return server_->select(order); });
   wake_->notify();
   return selections_in_.back().get_future();
 }

@@ -38,7 +38,7 @@ class ClientThread final : private CommandSink {
     replies_.emplace_back(id, std::move(reply));
   }
   // As ClientServer::select.
-  std::future<SelectedClients> select(const node::ClientsRequest& request, uint32_t caller);
+  std::future<SelectedClients> select(const pb::ClientsOrder& order);
   // Passes the replies on.
   void flush();
   // As ClientServer::stop, after the replies so far.

@@ -158,8 +158,9 @@ struct FakeNode : SessionEnv {
       return node::ScanReply{0, only(keys->visible, {keys->pattern, "k"})};
     }
     if (const auto* clients = std::get_if<node::ClientsRequest>(&request);
-        clients != nullptr && clients->verb == node::ClientsRequest::Verb::kKill)
+        clients != nullptr && clients->order.verb() != pb::ClientsOrder::LIST)
       return node::IntegerReply{0};
+    if (std::holds_alternative<node::RandomKeyRequest>(request)) return node::ScanReply{};
     // An estimate: it does not wait for the writes before it.
     if (std::holds_alternative<node::SizeRequest>(request)) return node::IntegerReply{42};
     if (std::holds_alternative<node::RingRequest>(request)) return node::TextReply{"{\"epoch\":1}"};

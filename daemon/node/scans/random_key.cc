@@ -1,0 +1,80 @@
+#include "daemon/node/scans/random_key.h"
+
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "daemon/node/owners/request_rules.h"
+#include "daemon/node/scans/scanner.h"
+
+namespace torc::node {
+namespace {
+
+// The first key alone would favour those behind a wide gap.
+constexpr uint32_t kSampleKeys = 2;
+constexpr Duration kSampleTimeMax = std::chrono::milliseconds(100);
+
+struct KeySample {
+  RequestId client;
+  ScanRequest next;
+  uint64_t first_cursor;
+  Instant began;
+  Instant deadline;
+  bool has_wrapped = false;
+  std::set<std::string> keys{};
+};
+
+void extend_sample(Runtime& runtime, const std::shared_ptr<KeySample>& sample) {
+  runtime.inner.ask(sample->next, {}, [&runtime, sample](Reply& reply) {
+    auto* const scan = std::get_if<ScanReply>(&reply);
+    std::set<std::string>& keys = sample->keys;
+    if (scan == nullptr && keys.empty()) return runtime.reply(sample->client, std::move(reply));
+    if (scan != nullptr) {
+      keys.insert_range(scan->keys);
+      const bool is_round =
+          sample->has_wrapped && (scan->cursor == 0 || scan->cursor >= sample->first_cursor);
+      const bool is_late =
+          runtime.now.at >= (keys.empty() ? sample->deadline : sample->began + kSampleTimeMax);
+      if (!is_round && !is_late && keys.size() < kSampleKeys) {
+        sample->has_wrapped |= scan->cursor == 0;
+        sample->next.cursor = scan->cursor;
+        // Most keys may be those of other users.
+        if (scan->cursor != 0)
+          sample->next.count =
+              std::min(Scanner::kBatchGrowth * sample->next.count, Scanner::kCountMax);
+        return extend_sample(runtime, sample);
+      }
+      if (!is_round && keys.empty()) {
+        return runtime.reply(
+            sample->client,
+            ErrorReply{ErrorReply::kError, "RANDOMKEY has found no key in time: use SCAN"});
+      }
+    }
+    ScanReply chosen;
+    if (!keys.empty()) {
+      const auto place = static_cast<std::ptrdiff_t>(runtime.env.random() % keys.size());
+      chosen.keys.push_back(*std::next(keys.begin(), place));
+    }
+    runtime.reply(sample->client, std::move(chosen));
+  });
+}
+
+}  // namespace
+
+void answer_random_key(Runtime& runtime, const ClusterState& cluster, RequestId client,
+                       RandomKeyRequest request) {
+  const uint64_t cursor = runtime.env.random() % (uint64_t{cluster.view->partitions()} << 32);
+  ScanRequest first{.cursor = cursor,
+                    .count = kSampleKeys,
+                    .level = request.level,
+                    .visible = std::move(request.visible),
+                    .database = request.database};
+  const Instant now = runtime.now.at;
+  extend_sample(runtime, std::make_shared<KeySample>(client, std::move(first), cursor, now,
+                                                     now + request_timeout(*cluster.view)));
+}
+
+}  // namespace torc::node
