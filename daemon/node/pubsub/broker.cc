@@ -106,6 +106,7 @@ void Broker::confirm(uint32_t connection, const SubscribeRequest& request, const
   constexpr std::array<const char*, 3> kPrefixes = {"", "p", "s"};
   const SubscriptionCounts& counts = subscribers_[connection].counts;
   ReplyWriter writer(out, request.protocol);
+  if (request.kind == TopicKind::kMonitor) return writer.simple("OK");
   writer.push(3);
   writer.bulk(std::string(kPrefixes.at(std::to_underlying(request.kind))) +
               (request.verb == SubscribeRequest::Verb::kAdd ? "subscribe" : "unsubscribe"));

@@ -46,11 +46,12 @@ class Topics {
   template <typename Visit>
   void match(const pb::Publication& publication, Visit visit) const {
     if (counts_.empty()) return;
-    const TopicKind kind =
-        publication.is_sharded() ? TopicKind::kShardChannel : TopicKind::kChannel;
+    const TopicKind kind = publication.is_for_monitors() ? TopicKind::kMonitor
+                           : publication.is_sharded()    ? TopicKind::kShardChannel
+                                                         : TopicKind::kChannel;
     const auto channel = counts_.find(topic_of(kind, publication.channel()));
     if (channel != counts_.end()) visit(channel->first, channel->second);
-    if (publication.is_sharded()) return;
+    if (kind != TopicKind::kChannel) return;
     for (const auto& [topic, pattern] : patterns_) {
       if (pattern.matches(publication.channel())) visit(topic, count(topic));
     }
