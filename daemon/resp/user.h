@@ -29,7 +29,9 @@ struct User {
     return channel == node::kMembersChannel || node::any_matches(keys, channel, steps);
   }
   // Every user has to find a daemon.
-  bool may_receive(std::string_view channel) const {
+  bool may_receive(const pb::Publication& publication) const {
+    if (publication.is_for_monitors()) return is_admin && may_read && may_use_all();
+    const std::string& channel = publication.channel();
     return node::is_sentinel_channel(channel) || (may_read && may_use(channel));
   }
   // Patterns are compared as they are written.
