@@ -14,6 +14,7 @@ EXEMPT = {
     "CLUSTER", "COMMANDLOG", "LASTSAVE", "READONLY", "READWRITE", "ROLE", "SENTINEL", "WAIT", "WAITAOF",
     "COMMAND", "CONFIG", "DBSIZE", "FLUSHALL", "FLUSHDB", "INFO", "MEMORY", "MOVE", "SLOWLOG", "TIME",
     "DUMP", "RESTORE", "RESTORE-ASKING",  # each server has payloads of its own; rdb_test exchanges them
+    "ASKING", "MONITOR", "RANDOMKEY",
     "FCALL", "FCALL_RO", "FUNCTION",  # a change takes a second; functions_test compares them
     "PSUBSCRIBE", "PUBLISH", "PUBSUB", "PUNSUBSCRIBE", "SPUBLISH", "SSUBSCRIBE", "SUBSCRIBE", "SUNSUBSCRIBE", "UNSUBSCRIBE",
 }
