@@ -25,6 +25,7 @@ new Worker('paint', paint, { ...at(2), concurrency: 5 });
 const began = Date.now();
 assert.deepEqual(await results([await queue.add('delayed', {}, { delay: 1500 })]), ['delayed']);
 assert.ok(Date.now() - began >= 1500);
+assert.equal((await queue.getWorkers()).length, 2);
 assert.deepEqual(await results([await queue.add('retried', {}, { attempts: 2, backoff: 300 })]), ['retried']);
 await assert.rejects(results([await queue.add('hopeless', {}, { attempts: 2 })]), /no paint/);
 const flow = await new FlowProducer(at(0)).add({ name: 'parent', queueName: 'paint', children: [{ name: 'child', queueName: 'paint' }] });
