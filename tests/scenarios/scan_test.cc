@@ -153,6 +153,39 @@ TEST_CASE("scan: without a majority of a partition's owners it says so") {
   CHECK(refused(heard(story.call(0, node::KeysRequest{"*", {}}))));
 }
 
+TEST_CASE("scan: KEYS goes on for as long as its pages come") {
+  Story story(ClusterOptions{.nodes = 3, .partitions = 4096});
+  story.form();
+  CHECK(story.set(0, "one", "v") == "OK");
+  story.network().config().stream_delay = std::chrono::milliseconds(200);
+  const Instant began = story.now();
+  const auto reply = story.call(0, node::KeysRequest{"o*", {}});
+  CHECK(story.now() - began > seconds(5));
+  CHECK(std::get<node::ScanReply>(*reply).keys == std::vector<std::string>{"one"});
+}
+
+TEST_CASE("scan: RANDOMKEY names each key that may be seen, and no other") {
+  ScanStory story;
+  const auto names = [&](const std::string& pattern, int calls) {
+    const auto visible = std::make_shared<std::vector<node::Glob>>(1, node::Glob(pattern));
+    std::set<std::string> seen;
+    for (int i = 0; i < calls; ++i) {
+      const auto reply = story.call(0, node::RandomKeyRequest{{}, visible});
+      seen.insert_range(std::get<node::ScanReply>(*reply).keys);
+    }
+    return seen;
+  };
+  CHECK(names("*", 3).empty());
+  for (int i = 0; i < 100; ++i) story.set(0, "key" + std::to_string(i), "v");
+  CHECK(names("*", 100).size() > 40);
+  CHECK(names("key7[0-2]", 30) == std::set<std::string>{"key70", "key71", "key72"});
+  CHECK(names("none", 3).empty());
+  story.crash(1);
+  CHECK(names("key7", 3) == std::set<std::string>{"key7"});
+  story.crash(2);
+  CHECK(refused(heard(story.call(0, node::RandomKeyRequest{}))));
+}
+
 TEST_CASE("scan: a cursor that no scan gave ends at once") {
   ScanStory story;
   const auto reply = story.scan_once(0, UINT64_MAX);

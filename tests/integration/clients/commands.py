@@ -320,6 +320,18 @@ def loaded_scripts():
         client.fails("NOSCRIPT", "EVALSHA", digest, 1, "runs")
 
 
+def scripts_in_transactions():
+    client = Client(2)
+    digest = Client(1)("SCRIPT", "LOAD", "return 'shown'")
+    client.gets("return 'shown'", "SCRIPT", "SHOW", digest.upper())
+    client.fails("NOSCRIPT", "SCRIPT", "SHOW", "abc")
+    reads = [["SCRIPT", "SHOW", digest], ["SCRIPT", "EXISTS", digest], ["FUNCTION", "LIST"], ["EVALSHA", digest, "0"]]
+    expect("reads", client.all([["MULTI"], *reads, ["EXEC"]])[-1], ["return 'shown'", [1], [], "shown"])
+    for words in (["SCRIPT", "FLUSH"], ["FUNCTION", "LOAD", "#!lua name=a"]):
+        error = client.all([["MULTI"], words, ["EXEC"]])[-1]
+        expect(error, error.lower().startswith(f"-EXECABORT Transaction discarded: '{words[0]}|{words[1]}'".lower()), True)
+
+
 # --- Keys
 
 
@@ -338,6 +350,29 @@ def flush():
     client.gets(7, "EVALSHA", digest, 0)
     commands = [["SET", "before", "v"], ["FLUSHDB"], ["SET", "behind", "v"], ["MGET", "before", "behind"]]
     expect("a pipeline", client.all(commands), ["OK", "OK", "OK", [None, "v"]])
+
+
+def random_key():
+    client = Client(2)
+    client.gets("OK", "SELECT", 8)
+    client.gets(None, "RANDOMKEY")
+    client.all([["SET", "a", "v"], ["RPUSH", "b", "v"], ["SET", "gone", "v"], ["DEL", "gone"]])
+    seen = set()
+    eventually("the keys", lambda: seen.add(client("RANDOMKEY")) or seen, {"a", "b"})
+    client.gets(1, "DEL", "a")
+    expect("in a transaction", client.all([["MULTI"], ["RANDOMKEY"], ["EXEC"]])[-1], ["b"])
+    client.gets("OK", "FLUSHDB")
+
+
+def keys_among_many():
+    client = Client(1)
+    client.gets("OK", "SELECT", 9)
+    for first in range(0, 111_000, 1000):
+        expect("the writes", client.all([["SET", f"user:{i:06}", "v"] for i in range(first, first + 1000)]), ["OK"] * 1000)
+    client.socket.settimeout(120)
+    client.gets(["user:001234"], "KEYS", "user:001234*")
+    expect("RANDOMKEY", len({client("RANDOMKEY") for _ in range(20)}) > 15, True)
+    client.gets("OK", "FLUSHDB")
 
 
 def too_big():
@@ -411,6 +446,10 @@ def refusals():
     client = Client(1)
     client.fails("evicts none", "CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
     client.fails("'MODULE' is for modules", "MODULE", "LIST")
+    client.fails("`torc export`", "MIGRATE", "host", 1, "k", 0, 1000)
+    client.gets(["randomkey"], "COMMAND", "LIST", "FILTERBY", "PATTERN", "RANDOM*")
+    expect("by category", {"multi", "get"} & set(client("COMMAND", "LIST", "FILTERBY", "ACLCAT", "transaction")), {"multi"})
+    client.gets("OK", "CLIENT", "CAPA", "redirect")
     client.fails("out of range", "SELECT", 16)
     client.gets("OK", "SELECT", 0)
 
@@ -449,33 +488,46 @@ def watch():
 
 
 def client_list():
-    for daemon in (1, 2):
-        asker, named, listener = Client(daemon), Client(daemon), Client(daemon, 3)
+    for daemon, other in ((1, 1), (2, 2), (1, 2), (2, 3)):
+        asker, named, listener = Client(daemon), Client(other), Client(other, 3)
         ids = [client("CLIENT", "ID") for client in (asker, named, listener)]
         named.all([["CLIENT", "SETNAME", "worker"], ["MULTI"], ["GET", "k"]])
         listener.all([["SUBSCRIBE", "a"], ["PSUBSCRIBE", "b*"], ["PSUBSCRIBE", "c*"], ["SSUBSCRIBE", "d"]])
-        time.sleep(1.1)
+        eventually("idle", lambda asker=asker, ids=ids: set(asker.clients("ID", *ids, "IDLE", 1)), set(ids[1:]))
         lines = asker.clients()
         shown = [" ".join(lines[one][name] for name in ("addr", "name", "flags", "sub", "psub", "ssub", "multi", "cmd")) for one in ids]
         expect("the fields", shown, [f"{asker.address()}  N 0 0 0 -1 client|list", f"{named.address()} worker x 0 0 0 1 get",
                                      f"{listener.address()}  P 1 2 1 -1 ssubscribe"])
         expect("idle", [int(lines[one]["idle"]) > 0 for one in ids], [False, True, True])
-        expect("by type", list(asker.clients("TYPE", "pubsub")), ids[2:])
+        for filters, places in (("TYPE pubsub", [2]), ("NOT-TYPE pubsub", [0, 1]), ("NAME worker", [1]), ("FLAGS x", [1]), ("NOT-FLAGS N", [1, 2]),
+                                ("SKIPME yes", [1, 2]), (f"NOT-ID {ids[1]} {ids[2]}", [0]), ("DB 1", []), ("IP 127.0.0.1 DB 0", [0, 1, 2]),
+                                ("IP 127.0.0", []), (f"ADDR {named.address()}", [1]), (f"LADDR 127.0.0.1:{BASE_PORT + 9}", [])):
+            expect(filters, set(asker.clients("ID", *ids, *filters.split())), {ids[place] for place in places})
         expect("by id", set(asker.clients("ID", ids[1], ids[0], 1 << 40)), set(ids[:2]))
         expect("in a transaction", "name=worker" in asker.all([["MULTI"], ["CLIENT", "LIST"], ["EXEC"]])[-1][0], True)
-    for words in (["LIST", "ID"], ["LIST", "ID", "x"], ["LIST", "TYPE", "x"], ["LIST", "USER", "a"], ["KILL"], ["KILL", "ID", 0],
+    crowd = [Client(1 + i % 3) for i in range(150)]  # their lines come as parcels
+    ids = {client("CLIENT", "ID") for client in crowd}
+    expect("ids differ, and fit into a double", (len(ids), max(ids) < 1 << 53), (150, True))
+    expect("a long list", set(asker.clients()) >= ids, True)
+    for words in (["LIST", "ID"], ["LIST", "ID", "x"], ["LIST", "TYPE", "x"], ["LIST", "DB", 16], ["KILL"], ["KILL", "ID", 0],
                   ["KILL", "ID", 1, "USER"], ["KILL", "SKIPME", "x"], ["KILL", "MAXAGE", "x"], ["KILL", "x", "y"]):
         asker.fails("ERR", "CLIENT", *words)
 
 
 def client_kill():
-    for daemon in (1, 2):
-        killer, by_id, by_address, listener = Client(daemon), Client(daemon), Client(daemon), subscriber(daemon, "SUBSCRIBE", "killed")
+    for daemon, other in ((1, 1), (2, 2), (1, 2), (2, 3)):
+        killer, by_id, by_address, listener = Client(daemon), Client(other), Client(other), subscriber(other, "SUBSCRIBE", "killed")
         own = killer("CLIENT", "ID")
         expect("in a transaction", killer.all([["MULTI"], ["CLIENT", "KILL", "TYPE", "normal"], ["EXEC"]])[-1][:10], "-EXECABORT")
         killer.gets(0, "CLIENT", "KILL", "MAXAGE", 1000)
         killer.gets(0, "CLIENT", "KILL", "ID", own)
-        killer.gets(1, "CLIENT", "KILL", "ID", by_id("CLIENT", "ID"))
+        number = by_id("CLIENT", "ID")
+        killer.gets(0, "CLIENT", "UNBLOCK", number)
+        by_id.send([["BLPOP", "nothing", "0"]])
+        eventually("the blocked", lambda killer=killer: list(killer.clients("FLAGS", "b")), [number])
+        killer.gets(1, "CLIENT", "UNBLOCK", number)
+        expect("its reply", by_id.next(), None)
+        killer.gets(1, "CLIENT", "KILL", "ID", number)
         by_address.gets("PONG", "PING")
         killer.gets("OK", "CLIENT", "KILL", by_address.address())
         killer.fails("No such client", "CLIENT", "KILL", by_address.address())
@@ -486,6 +538,65 @@ def client_kill():
         for client in (by_id, by_address, listener, killer):
             client.wait_for_close()
         Client(daemon).gets(None, "GET", "after its end")
+
+
+def client_list_under_faults():
+    workers = [Client(daemon) for daemon in DAEMONS]
+    ids = [worker.all([["CLIENT", "SETNAME", "faults"], ["CLIENT", "ID"]])[1] for worker in workers]
+    for step, living in (("pause", ids[:2]), ("resume", ids), ("kill", ids[:2]), ("start", ids[:2])):
+        cluster(step, 3)
+        eventually(f"after {step}", lambda: set(workers[0].clients("NAME", "faults")), set(living))
+    cluster("up")
+    newcomer = Client(3)
+    number = newcomer("CLIENT", "ID")
+    eventually("after its start", lambda: list(workers[0].clients("ID", number, ids[2])), [number])
+
+
+def monitor_of(daemon, **options):
+    client = Client(daemon, **options)
+    client.gets("OK", "MONITOR")
+    return client
+
+
+def next_line(monitor, client):
+    """Of that client, behind the time and with the database in place of its address."""
+    while not (match := re.fullmatch(rf"\d{{10}}\.\d{{6}} \[(\d+) {client.address()}\] (.*)", monitor.next())):
+        pass
+    return f"{match[1]} {match[2]}"
+
+
+def monitor():
+    monitors = [monitor_of(1), monitor_of(2, protocol=3)]
+    for client in map(Client, DAEMONS):
+        client.all([["AUTH", "default", "secret"], ["HELLO", "2", "AUTH", "default", "secret"], ["ACL", "SETUSER", "a", ">secret"],
+                    ["CONFIG", "GET", "save"], ["select", "3"], ["MULTI"], ["SET", "k", 'a "\\\r\n\x01\xff'], ["DEL", "k"], ["EXEC"],
+                    ["EVAL", "return 1", "0", "x" * MIB, "y"]])
+        for one in monitors:
+            expect("the lines", [next_line(one, client) for _ in range(5)],
+                   ['3 "select" "3"', '3 "MULTI"', r'3 "SET" "k" "a \"\\\r\n\x01\xff"', '3 "DEL" "k"', '3 "EXEC"'])
+            expect("a long one", bool(re.fullmatch(r'3 "EVAL" .*"x{60000,65536}\.\.\. \(\d+ more bytes\)" "\.\.\. \(1 more arguments\)"',
+                                                   next_line(one, client))), True)
+    listener = subscriber(3, "PSUBSCRIBE", "*")
+    client.gets([], "PUBSUB", "CHANNELS")
+    client.gets(1, "PUBLISH", "news", "first")
+    listener.hears("pmessage", "*", "news", "first")
+    expect("the monitors", len(client.clients("FLAGS", "O", "TYPE", "normal")), 2)
+    monitors[0].send([["RESET"]])
+    while monitors[0].next() != "RESET":
+        pass
+    client.gets("PONG", "PING")
+    monitors[0].gets("after", "ECHO", "after")
+    expect("in a transaction", client.all([["MULTI"], ["MONITOR"], ["EXEC"]])[-1][:10], "-EXECABORT")
+
+
+def idle_monitor():
+    idle, client = monitor_of(1), Client(2)
+    number, command = next(iter(client.clients("FLAGS", "O"))), ["EVAL", "return 1", "0", "\xff" * (16 << 10)]
+    for _ in range(1000):  # each line has 64 KiB
+        if not client.clients("ID", number, "FLAGS", "O") and logged(1, f"closed client {idle.address()}: too many messages"):
+            return
+        expect("others are served", client.all([command] * 30), [1] * 30)
+    expect("the monitor", "open", "closed")
 
 
 # --- CLUSTER
@@ -527,12 +638,18 @@ def slots():
 
 
 def rights_on_clients():
-    stranger, app, other, admin = Client(2), Client(2, user="app"), Client(2, user="app"), Client(2, user="everyone")
+    stranger, app, other, admin = Client(2), Client(2, user="app"), Client(3, user="app"), Client(1, user="everyone")
     stranger.fails("NOAUTH", "CLIENT", "LIST")
     expect("a user sees its own", {line["addr"] for line in app.clients().values()}, {app.address(), other.address()})
     expect("... also by id", app.clients("ID", admin("CLIENT", "ID")), {})
     expect("an admin sees all", {line["user"] for line in admin.clients().values()}, {"default", "app", "everyone"})
     app.fails("NOPERM", "CLIENT", "KILL", other.address())
+    for name in ("app", "reader", "operator"):
+        Client(2, user=name).fails("NOPERM", "MONITOR")
+    watcher = monitor_of(2, user="everyone")
+    stranger.all([["ECHO", "a stranger"], ["AUTH", "reader", "secret"], ["SET", "refused", "v"], ["ECHO", "first"]])
+    expect("a monitor", next_line(watcher, stranger), '0 "ECHO" "first"')
+    eventually("its connections", lambda: len(admin.clients("USER", "app")), 2)
     admin.gets(2, "CLIENT", "KILL", "USER", "app")
 
 
@@ -574,6 +691,9 @@ def rights_on_keys():
         app.fails("NOPERM", *words)
     for user in (app, writer):
         user.fails("NOPERM", "SCRIPT", "LIST")
+        user.fails("NOPERM", "SCRIPT", "SHOW", "abc")
+    expect("RANDOMKEY", {app("RANDOMKEY")[:4] for _ in range(5)}, {"app:"})
+    writer.fails("NOPERM", "RANDOMKEY")
     everyone.gets("v", "GET", "other:string")
     writer.gets("OK", "SCRIPT", "FLUSH")
     writer.gets("OK", "FLUSHDB")
