@@ -1,6 +1,6 @@
 # The core: pure protocol logic. It links neither libuv nor RocksDB.
 torc_protobuf(torc_node_proto PROTOS node/base/atomic.proto node/base/copies.proto node/base/health.proto
-                      node/base/peer.proto node/base/plan.proto node/base/pubsub.proto
+                      node/base/peer.proto node/base/plan.proto node/base/pubsub.proto node/base/tracking.proto
                       node/base/transition.proto node/identity/identity.proto node/moves/copy_state.proto node/repair/hints.proto
                LINK torc_membership_proto)
 # Its rooms are four units: the cluster, values, services, and the rest, which serves requests.
@@ -11,7 +11,7 @@ file(GLOB_RECURSE request_sources CONFIGURE_DEPENDS node/*.cc)
 file(GLOB_RECURSE value_sources CONFIGURE_DEPENDS node/values/*.cc)
 file(GLOB cluster_sources CONFIGURE_DEPENDS node/epochs/*.cc node/health/*.cc node/identity/*.cc node/operators/*.cc)
 file(GLOB service_sources CONFIGURE_DEPENDS node/blocking/*.cc node/moves/*.cc node/pubsub/*.cc node/repair/*.cc
-     node/scans/*.cc node/scripts/*.cc node/sentinel/*.cc)
+     node/scans/*.cc node/scripts/*.cc node/sentinel/*.cc node/tracking/*.cc)
 list(REMOVE_ITEM request_sources ${value_sources} ${cluster_sources} ${service_sources})
 torc_library(torc_node COLD SOURCES ${cluster_sources} LINK ${node_libraries})
 torc_part(torc_node requests HOT SOURCES ${request_sources} LINK ${node_libraries})

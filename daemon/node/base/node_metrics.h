@@ -49,6 +49,8 @@ struct NodeMetrics {
   uint64_t absurd_clocks = 0;     // messages ignored: implausible clock
   uint64_t operations_running = 0;
   uint64_t blocked_clients = 0;
+  uint64_t tracking_clients = 0;
+  uint64_t tracked_keys = 0;
   uint64_t operation_bytes = 0;  // values and records held for them
   uint64_t members_alive = 0;
   uint64_t members_suspect = 0;

@@ -77,6 +77,7 @@ inline bool takes(ValueKind wanted, bool is_causal) {
 struct Chain {
   bool has_next = false;    // another one follows at once
   bool is_counted = false;  // it was returned, and the hot keys have it already
+  bool is_tracked = false;  // of a GetRequest: its client may cache the reply
   Instant deadline{};       // of one before it that has failed; Instant(): it has its own
 };
 
@@ -299,6 +300,19 @@ struct SubscribeRequest {
   std::vector<std::string> names{};
   Address client{};  // where the connection comes from
 };
+// CLIENT TRACKING, for the connection that the request's id names; it gets MessageReplies. Answered
+// by a TextReply in RESP. A SubscribeRequest that resets or closes ends it, too.
+struct TrackRequest {
+  enum class Verb : uint8_t {
+    kOn,
+    kOff,
+    kBroken,  // a message has not found `redirect`; it is not answered
+  } verb;
+  bool is_noloop = false;
+  uint32_t redirect = 0;                // the connection that gets its messages; 0: itself
+  std::vector<std::string> prefixes{};  // of mode BCAST, which has at least the empty one
+  std::string user{};
+};
 // PUBSUB, about the whole cluster. Answered by a TextReply in RESP.
 struct TopicsRequest {
   enum class Verb : uint8_t { kList, kCountSubscribers, kCountPatterns } verb;
@@ -453,8 +467,8 @@ using Request =
                  PlanRequest, CommitRequest, AbortRequest, MigrationRequest, RepairRequest,
                  AcceptLossRequest, BackupRequest, AutopilotRequest, HotKeysRequest,
                  TransactionRequest, ScriptRequest, FlushRequest, PublishRequest, SubscribeRequest,
-                 TopicsRequest, ClientsRequest, TagRequest, BlockingRequest, UnblockRequest,
-                 SentinelRequest, DurabilityRequest>;
+                 TrackRequest, TopicsRequest, ClientsRequest, TagRequest, BlockingRequest,
+                 UnblockRequest, SentinelRequest, DurabilityRequest>;
 
 template <typename... Kinds>
 bool is_one_of(const Request& request) {

@@ -3,6 +3,7 @@
 // part names in its constructor if it reads them. One per Node.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -109,9 +110,11 @@ class Runtime {
   InnerRequests inner{deadlines};
   // Hands a reply to whoever has asked: a client, or a part of this Node.
   void reply(RequestId id, Reply&& reply) {
-    connection_of(id) == kInnerConnection ? inner.on_reply(id, std::move(reply))
-                                          : env.answer(id, std::move(reply));
+    if (connection_of(id) == kInnerConnection) return inner.on_reply(id, std::move(reply));
+    reply_hook ? reply_hook(id, std::move(reply)) : env.answer(id, std::move(reply));
   }
+  // If it is set, it passes the replies on to the clients. Set by the Tracker.
+  std::function<void(RequestId, Reply&&)> reply_hook{};
   // Answers a client's request for a key, and counts the outcome. An error counts in `outcomes`
   // only near the request's `deadline`: a race of clients can give one at once. `is_strict`: the
   // request needs more than a majority of the owners.
