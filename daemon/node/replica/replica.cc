@@ -280,6 +280,7 @@ void Replica::store(const Entry& entry, Stores& stores, storage::MergeRecords& m
     stores.stores.reserve(entries_.size());
   }
   stores.stores.push_back(store);
+  if (journal_.is_open()) stores.changes.push_back(Journal::change_of(entry.key, *record));
   stores.bytes += entry.key.size() + entry.record.size();
   const bool is_repair = head.verb == Verb::kRepair;
   const bool is_old = has_old_value(head.verb, *record);
@@ -359,6 +360,8 @@ void Replica::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
     ++writes_[store.partition % writes_.size()];
     promises_.end_store(store.key,
                         merged && !merged->refused && !merged->is_typed ? store.version : 0);
+    if (journal_.is_open() && merged && !merged->refused && !merged->is_typed)
+      journal_.add(stores.changes.empty() ? nullptr : &stores.changes[i]);
     if (merged && merged->has_long_log)
       missed_.missed(cluster_.self, merged->key);  // a heal trims it
     ReplyHead head{.round = store.round};

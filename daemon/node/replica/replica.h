@@ -13,6 +13,7 @@
 
 #include "daemon/node/base/missed_writes.h"
 #include "daemon/node/base/topology_hooks.h"
+#include "daemon/node/replica/journal.h"
 #include "daemon/node/replica/promises.h"
 #include "daemon/node/replica/reader.h"
 #include "daemon/node/time/clock_keeper.h"
@@ -36,7 +37,8 @@ class Replica final : public Part {
         missed_(missed),
         promises_(runtime.config.promise_slots, runtime.keeps(Rule::kFloor)),
         notices_(runtime.config.promise_slots),
-        reader_(runtime, cluster, disk, expiry, fence, ownership, guard, promises_, notices_) {}
+        reader_(runtime, cluster, disk, expiry, fence, ownership, guard, promises_, notices_),
+        journal_(runtime, cluster, disk) {}
 
   // The clock has passed promises that this daemon does not know: those of its last process, or of
   // the owners whose place it has taken.
@@ -53,6 +55,8 @@ class Replica final : public Part {
 
   // Gets the key and the bytes of each page of a collection that it is about to store.
   std::function<void(std::string_view, std::string_view)> on_page;
+
+  Journal& journal() { return journal_; }
 
   // Changes when a write enters the partition's queue, when it is done, and by a flush.
   uint32_t writes_of(uint32_t partition) const {
@@ -90,6 +94,7 @@ class Replica final : public Part {
     Asker asker{};
     Instant since{};
     std::vector<Store> stores{};
+    std::vector<std::string> changes{};  // one for each store, if the journal was open
     size_t bytes = 0;
     Permit arrival{};  // for the memory of a large record
     Permit queue{};    // for its place in the queue of the disk
@@ -130,6 +135,7 @@ class Replica final : public Part {
   Promises promises_;
   Notices notices_;
   Reader reader_;
+  Journal journal_;
   std::map<Promises::KeyId, Line> lines_;
   std::vector<Entry> entries_;             // of the batch that is being served
   std::vector<Promises::KeyId> released_;  // by it

@@ -1,0 +1,72 @@
+// Journal: the keys that this owner has stored lately, for the daemons whose clients cache them
+// (tracking/README.md). It is kept only while one of these asks, in bounded memory, and a follower
+// always finds out if it has missed a part. Owned by the Replica.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/runtime.h"
+#include "storage/record.h"
+
+namespace torc::node {
+
+class Journal final : public Part {
+ public:
+  // A request without news is answered after so long.
+  static constexpr Duration kHeartbeat = std::chrono::milliseconds(250);
+
+  Journal(Runtime& runtime, const ClusterState& cluster, const DiskState& disk)
+      : runtime_(runtime), cluster_(cluster), disk_(disk) {}
+
+  bool is_open() const { return id_ != 0; }
+  // As in change.h; empty for a key that no client can read.
+  static std::string change_of(std::string_view key, const storage::RecordView& record);
+  // Reads find the record by now. Null: its store began before the journal was open.
+  // REQUIRES: is_open().
+  void add(const std::string* change);
+
+  void on_request(const pb::Envelope& message);
+  void on_deadline(uint64_t cookie) override;
+
+ private:
+  static constexpr size_t kBytesMax = 16 << 20;
+  static constexpr size_t kReplyBytes = 256 << 10;
+  // Between two answers to one follower, so that a busy owner sends many changes at once.
+  static constexpr Duration kPause = std::chrono::milliseconds(2);
+  static constexpr Duration kFollowerKept = std::chrono::seconds(3);
+
+  struct Follower {
+    Address address;
+    pb::JournalRequest request;
+    Instant asked_at;
+    Instant answered_at;
+    bool is_waiting = false;
+  };
+
+  uint64_t end() const { return begin_ + changes_.size(); }
+  bool can_continue(const pb::JournalRequest& request) const;
+  Instant due_at(const Follower& follower) const;
+  void answer(NodeId member, Follower& follower);
+  void drop_before(uint64_t position);
+  void renew();
+  void wake_at(Instant at);
+
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  const DiskState& disk_;
+  uint64_t id_ = 0;     // random; another one after each gap
+  uint64_t begin_ = 0;  // the position of `changes_`, in bytes
+  std::string changes_;
+  std::map<NodeId, Follower> followers_;
+  Deadlines::Handle timer_ = 0;
+  Instant wakes_at_ = kNever;
+  bool has_news_ = false;  // since the followers were last looked at
+};
+
+}  // namespace torc::node
