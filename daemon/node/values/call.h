@@ -32,10 +32,15 @@ struct Caller {
   uint64_t random = 0;                   // the state of next_random()
   const pb::AtomicStep* step = nullptr;  // tells which keys it may use; null: all
   Database database = 0;
+  bool is_tracked = false;  // its client may cache what it reads
 
   static Caller of(const pb::AtomicStep& step) {
-    return {step.is_resp3() ? Protocol::kResp3 : Protocol::kResp2, !step.denies_read(), step.seed(),
-            &step, step.database() % kDatabases};
+    return {step.is_resp3() ? Protocol::kResp3 : Protocol::kResp2,
+            !step.denies_read(),
+            step.seed(),
+            &step,
+            step.database() % kDatabases,
+            step.is_tracked()};
   }
 };
 

@@ -255,6 +255,14 @@ std::string run_call(const ValueCommand& command, const Arguments& arguments, Ca
   command.function(call);
   keyspace.work += kWorkOfCall + arguments.size() + out.size() / 4;
   if (call.failed()) out.clear();
+  if (keyspace.lists_used_keys && command.reads()) {
+    for (const size_t i : command.keys_in(arguments)) {
+      Key* const key = keyspace.find(storage::stored_key(caller.database, arguments[i]));
+      if (key == nullptr) continue;
+      key->is_read = true;
+      key->is_tracked |= caller.is_tracked;
+    }
+  }
   return call.take_error();
 }
 

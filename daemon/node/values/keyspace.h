@@ -63,6 +63,10 @@ struct Key {
   uint64_t new_entries = 0;  // of a stream: about so many are left for a blocked reader
   // The value is a copy of this key's, whose pages serve it until it is stored.
   std::optional<std::string_view> copied_from{};
+  // As in pb::UsedKey.
+  uint64_t stamp = 0;
+  bool is_read = false;
+  bool is_tracked = false;
 
   std::string_view key_of_pages() const { return copied_from.value_or(name); }
 };
@@ -93,6 +97,7 @@ struct Keyspace {
   storage::TreeLimits limits{};
   // A command has lacked a page, and has failed. What has come of the steps is void.
   bool lacks_pages = false;
+  bool lists_used_keys = false;  // as the command asks
   // Likewise these keys, which stand here as `guess` has them, or else as absent (other_keys.h).
   std::map<std::string, Key, std::less<>> lacking{};
   const Guess* guess = nullptr;

@@ -80,6 +80,17 @@ pb::StepOutcome run_step(const pb::AtomicStep& step, Keyspace& keyspace) {
                                                 : keep_script(step, *key);
 }
 
+void list_if_used(Key& key, pb::AtomicOutcome& outcome) {
+  if (!key.is_read && !key.is_written) return;
+  pb::UsedKey& used = *outcome.add_used_keys();
+  used.set_key(std::string(key.name));
+  used.set_is_read(std::exchange(key.is_read, false));
+  used.set_is_tracked(std::exchange(key.is_tracked, false));
+  used.set_is_written(key.is_written);
+  used.set_stamp(key.stamp);
+  used.set_expires_at_ms(key.state.expires_at_ms);
+}
+
 // What a blocked command could take from a key that was written.
 uint64_t take_supply(Key& key) {
   const auto& [value, expires_at_ms, type] = key.state;
@@ -125,6 +136,7 @@ bool has_script(const pb::AtomicCommand& command) {
 pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace) {
   pb::AtomicOutcome outcome;
   const size_t bytes_max = keyspace.returned_bytes_max = command.returned_bytes_max();
+  keyspace.lists_used_keys = command.lists_used_keys();
   // The steps are undone if one aborts, their outcome is too large, or they take too long.
   std::vector<Key> before;
   if (bytes_max != 0 || command.steps_size() > 1 || has_script(command))
@@ -175,6 +187,10 @@ pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace) {
   };
   std::ranges::for_each(keyspace.keys, add_supply);
   for (auto& [name, key] : keyspace.lacking) add_supply(key);
+  if (keyspace.lists_used_keys) {
+    for (Key& key : keyspace.keys) list_if_used(key, outcome);
+    for (auto& [name, key] : keyspace.lacking) list_if_used(key, outcome);
+  }
   if (!keyspace.retry_words.empty()) outcome.set_retry_words(std::move(keyspace.retry_words));
   return outcome;
 }

@@ -62,7 +62,8 @@ class Run {
         caller_{.may_read = !step.denies_read(),
                 .random = step.seed(),
                 .step = &step,
-                .database = Caller::of(step).database},
+                .database = Caller::of(step).database,
+                .is_tracked = step.is_tracked()},
         sandbox_(snapshot, keyspace.work, keyspace.is_hurried ? kQuickWorkMax : kWorkMax,
                  &caller_.random, this, image) {}
 
