@@ -196,8 +196,9 @@ Key Draft::key() {
   need_time_for(record_.expiry_ms);
   if (!record_.tombstone)
     return {.name = key_.name,
-            .state = {std::string(record_.value), record_.expiry_ms, record_.type}};
-  if (!is_causal_) return {.name = key_.name};
+            .state = {std::string(record_.value), record_.expiry_ms, record_.type},
+            .stamp = log_.changed};
+  if (!is_causal_) return {.name = key_.name, .stamp = log_.changed};
   return {.name = key_.name,
           .state = {siblings_of(record_), record_.expires_at(), ValueType::kCausal}};
 }
