@@ -97,6 +97,8 @@ class Pipeline {
   void skip(node::RequestId id);
   void leave_to(Leftovers& leftovers);
   node::RequestId newest() const { return id_of(end() - 1); }
+  // The sequence behind the last command whose answer is written whole.
+  uint32_t written() const { return written_; }
 
   std::string& output() { return output_; }
   const MessageQueue& messages() const { return messages_; }
@@ -206,6 +208,7 @@ class Pipeline {
   std::vector<Entry> ring_;
   uint32_t head_ = 0;  // the sequence of the oldest entry
   uint32_t count_ = 0;
+  uint32_t written_ = 0;
   uint32_t running_ = 0;         // counted in the budget
   bool is_blocked_ = false;      // but for a request that may wait for ever; it runs alone
   std::vector<uint32_t> batch_;  // the sequences of its requests

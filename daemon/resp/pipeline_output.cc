@@ -17,7 +17,11 @@ void Pipeline::flush() {
     Entry& front = entry(head_);
     const size_t before = output_.size();
     if (!is_broken()) write(front);
-    if (is_part(front.rendering)) part_bytes_ += output_.size() - before;
+    if (is_part(front.rendering)) {
+      part_bytes_ += output_.size() - before;
+    } else {
+      written_ = head_ + 1;
+    }
     if (front.is_silent) output_.resize(before);
     front.content = std::monostate();
     if (const size_t bytes = front.permit.bytes(); bytes != 0) {
