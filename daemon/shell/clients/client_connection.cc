@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cassert>
 #include <format>
+#include <functional>
 #include <memory>
 #include <string_view>
 #include <utility>
@@ -44,7 +45,7 @@ constexpr std::string_view kPlainWords =
 
 resp::SessionInfo session_info(uint32_t id, const Address& remote, const Address& local,
                                const ServerFacts& server, bool needs_user,
-                               const resp::CommandLogs& logs) {
+                               ClientConnection::Owner& owner) {
   const bool is_cluster = server.cluster && server.cluster->port == local.port;
   return {id,
           remote.to_string(),
@@ -52,7 +53,8 @@ resp::SessionInfo session_info(uint32_t id, const Address& remote, const Address
           server.version,
           needs_user,
           is_cluster ? server.cluster : std::nullopt,
-          logs};
+          owner.logs(),
+          std::bind_front(&ClientConnection::Owner::has_client, &owner)};
 }
 
 }  // namespace
@@ -79,9 +81,8 @@ ClientConnection::ClientConnection(UvHandle<uv_tcp_t> socket, uint32_t id,
             session_.on_output_freed(writer_.held_bytes());
             mark_dirty();
           }),
-      session_(
-          session_info(id, remote_, local_address(socket_.get()), server, needs_user, owner.logs()),
-          {}, *this, budget, &counts) {
+      session_(session_info(id, remote_, local_address(socket_.get()), server, needs_user, owner),
+               {}, *this, budget, &counts) {
   socket_->data = this;
   accepted_ms_ = uv_now(socket_->loop);
 }
@@ -117,7 +118,7 @@ void ClientConnection::break_off(int error) {
 void ClientConnection::submit(node::RequestId id, node::Request&& request) {
   ++running_;
   // A subscriber has not asked for what it leaves unread, so it may pause while memory allows.
-  if (std::holds_alternative<node::SubscribeRequest>(request) &&
+  if (node::is_one_of<node::SubscribeRequest, node::TrackRequest>(request) &&
       !std::exchange(has_subscribed_, true))
     allow_stalling(socket_.get());
   if (auto* const blocking = std::get_if<node::BlockingRequest>(&request)) {

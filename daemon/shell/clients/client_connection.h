@@ -47,6 +47,7 @@ class ClientConnection : private resp::SessionEnv {
     virtual bool has_time() = 0;
     virtual HandshakeBudget& handshakes() = 0;
     virtual resp::CommandLogs logs() = 0;
+    virtual bool has_client(uint32_t id, std::string_view user) = 0;
     virtual void on_client_read(size_t bytes) = 0;
     virtual void on_client_written(size_t bytes) = 0;
     // False: enough was read in this turn of the loop, others wait.
@@ -96,7 +97,8 @@ class ClientConnection : private resp::SessionEnv {
   resp::Leftovers take_leftovers() { return session_.take_leftovers(); }
   // Requests that the Node has yet to answer.
   size_t running() const { return running_; }
-  bool has_subscribed() const { return has_subscribed_; }  // at any time
+  bool has_stopped() const { return session_.has_stopped(); }
+  bool has_subscribed() const { return has_subscribed_; }  // or tracked; at any time
   // The Node is told that nobody waits for the command that blocks, if there is one.
   void cancel_blocked();
   // Since when it has a backlog behind unread answers, or a command that blocks; 0: it has not.

@@ -93,6 +93,7 @@ void ClientServer::add(UvHandle<uv_tcp_t> socket) {
   ++stats_.accepted;
   ++totals_.connected;
   count_stranger(last_id_, *connection, connection->is_stranger());
+  if (!access_.accounts) totals_.directory.set(last_id_, resp::kDefaultUser);
   connections_.emplace(last_id_, std::move(connection));
   if (strangers_.size() > strangers_max_) end_strangers();
 }
@@ -114,10 +115,19 @@ void ClientServer::on_client_command(node::RequestId id, node::Request&& request
 }
 
 void ClientServer::on_reply(node::RequestId id, node::Reply&& reply) {
-  const bool is_message = std::holds_alternative<node::MessageReply>(reply);
+  const auto* const message = std::get_if<node::MessageReply>(&reply);
   const auto at = connections_.find(node::connection_of(id));
+  if (message != nullptr && message->publication->invalidation().source() != 0) {
+    const pb::Invalidation& redirected = message->publication->invalidation();
+    if (at == connections_.end() || at->second->has_stopped() || at->second->is_stranger() ||
+        at->second->settings().user_name() != redirected.user()) {
+      return sink_.on_command(node::first_request_of(redirected.source()),
+                              node::TrackRequest{.verb = node::TrackRequest::Verb::kBroken,
+                                                 .redirect = node::connection_of(id)});
+    }
+  }
   if (at != connections_.end()) return at->second->on_reply(id, std::move(reply));
-  if (!is_message) on_reply_to_closed(node::connection_of(id));
+  if (message == nullptr) on_reply_to_closed(node::connection_of(id));
 }
 
 void ClientServer::on_reply_to_closed(uint32_t id) {
@@ -228,6 +238,7 @@ ClientServer::Connections::iterator ClientServer::end(Connections::iterator at) 
                  client_at(at->second->remote()));
     ++stats_.cut_off;
   }
+  totals_.directory.erase(at->first);
   --totals_.connected;
   const auto next = connections_.erase(at);
   budget_.buffer_bytes = totals_.buffer_bytes;  // it may have been the last to keep some messages
@@ -342,7 +353,10 @@ std::optional<resp::LoginResult> ClientServer::on_client_login(uint32_t id, cons
                                                                const std::string& password) {
   const std::string remote = connections_.at(id)->remote();
   const std::string host = remote.substr(0, remote.rfind(':'));
-  if (resp::UserPtr known = access_.accounts->recall(user, password, host)) return known;
+  if (resp::UserPtr known = access_.accounts->recall(user, password, host)) {
+    totals_.directory.set(id, known->name);
+    return known;
+  }
   if (logins_->add(id, host, user, password)) return std::nullopt;
   note_failed_login(remote, "too many are logging in");
   return std::unexpected(kTooManyLogins);
@@ -352,6 +366,7 @@ void ClientServer::on_login(uint32_t id, resp::UserPtr user) {
   const auto at = connections_.find(id);
   if (at == connections_.end()) return;
   if (user) user = access_.accounts->renewed(*user);
+  if (user) totals_.directory.set(id, user->name);
   if (user) return at->second->on_login(std::move(user));
   note_failed_login(at->second->remote(), "wrong password");
   at->second->on_login(std::unexpected(kWrongPassword));

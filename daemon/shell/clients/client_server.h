@@ -20,6 +20,7 @@
 #include "daemon/node/base/request.h"
 #include "daemon/shell/clients/accounts.h"
 #include "daemon/shell/clients/client_connection.h"
+#include "daemon/shell/clients/client_directory.h"
 #include "daemon/shell/clients/login_queue.h"
 #include "daemon/shell/clients/shared_slow_log.h"
 #include "daemon/shell/clients/tls_files.h"
@@ -75,6 +76,7 @@ struct ClientTotals {
   std::atomic<size_t> buffer_bytes = 0;  // of those, without a permit, and in no backlog
   std::atomic<size_t> backlog_bytes = 0;
   LoginQueue logins;
+  ClientDirectory directory;
   SharedSlowLog slow_log{resp::SlowLogSettings()};
   SharedSlowLog large_requests{resp::kLargeLogSettings};
   SharedSlowLog large_replies{resp::kLargeLogSettings};
@@ -127,6 +129,9 @@ class ClientServer : private ClientConnection::Owner {
   void on_client_dirty(uint32_t id) override { dirty_.push_back(id); }
   bool has_time() override;
   HandshakeBudget& handshakes() override { return handshakes_; }
+  bool has_client(uint32_t id, std::string_view user) override {
+    return totals_.directory.has(id, user);
+  }
   resp::CommandLogs logs() override {
     return {&totals_.slow_log, &totals_.large_requests, &totals_.large_replies};
   }
