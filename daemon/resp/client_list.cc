@@ -38,8 +38,11 @@ std::string client_line(const Connection& connection) {
   const Usage usage = connection.usage();
   const Transaction& transaction = connection.transaction;
   const node::SubscriptionCounts& subscriptions = connection.subscriptions;
-  const std::string flags =
-      std::string(subscriptions.all() > 0 ? "P" : "") + (transaction.is_open ? "x" : "");
+  const Tracking& tracking = connection.tracking;
+  const std::string flags = std::string(subscriptions.all() > 0 ? "P" : "") +
+                            (transaction.is_open ? "x" : "") + (tracking.is_on() ? "t" : "") +
+                            (tracking.is_broken ? "R" : "") +
+                            (tracking.mode == Tracking::Mode::kBroadcast ? "B" : "");
   using std::to_string;
   const auto fields = std::to_array<std::pair<std::string_view, std::string>>(
       {{"id", to_string(connection.info.id)},
@@ -68,7 +71,7 @@ std::string client_line(const Connection& connection) {
        {"events", "r"},
        {"cmd", last_command_of(connection, usage.last_command)},
        {"user", std::string(connection.user_name())},
-       {"redir", "-1"},
+       {"redir", tracking.is_on() ? to_string(tracking.redirect) : "-1"},
        {"resp", to_string(static_cast<int>(connection.protocol))},
        {"lib-name", connection.names.library},
        {"lib-ver", connection.names.library_version}});

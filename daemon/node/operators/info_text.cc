@@ -107,6 +107,8 @@ std::string info_text(const Runtime& runtime, const ClusterState& cluster, const
   out.field("connected_clients", request.clients_connected);
   out.field("maxclients", request.clients_max);
   out.field("blocked_clients", metrics.blocked_clients);
+  out.field("tracking_clients", metrics.tracking_clients);
+  out.field("tracking_total_keys", metrics.tracked_keys);
 
   out.section("Memory");
   out.bytes_fields("used_memory", request.memory_bytes);

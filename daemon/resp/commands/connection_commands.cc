@@ -97,7 +97,7 @@ void quit(const Arguments&, Connection& connection, Action& action) {
 }
 
 void reset(const Arguments&, Connection& connection, Action& action) {
-  const bool has_subscriptions = connection.subscriptions.all() > 0;
+  const bool has_messages = connection.subscriptions.all() > 0 || connection.tracking.is_on();
   const bool is_skipped = connection.replies == Replies::kSkipThis;
   connection = Connection{.info = std::move(connection.info),
                           .usage = std::move(connection.usage),
@@ -108,7 +108,7 @@ void reset(const Arguments&, Connection& connection, Action& action) {
                           .transaction = {},
                           .user = nullptr,
                           .replies = is_skipped ? Replies::kSkipThis : Replies::kOn};
-  if (!has_subscriptions) return ReplyWriter(action.answer, connection.protocol).simple("RESET");
+  if (!has_messages) return ReplyWriter(action.answer, connection.protocol).simple("RESET");
   request(node::SubscribeRequest{node::SubscribeRequest::Verb::kReset}, Rendering::kReply, action);
   action.is_barrier = true;
 }
@@ -207,9 +207,9 @@ void hello(const Arguments& arguments, Connection& connection, Action& action) {
 }
 
 void client(const Arguments& arguments, Connection& connection, Action& action) {
-  constexpr auto kVerbs =
-      std::to_array<std::string_view>({"SETNAME", "GETNAME", "ID", "SETINFO", "LIST", "INFO",
-                                       "KILL", "UNBLOCK", "REPLY", "NO-EVICT", "NO-TOUCH"});
+  constexpr auto kVerbs = std::to_array<std::string_view>(
+      {"SETNAME", "GETNAME", "ID", "SETINFO", "LIST", "INFO", "KILL", "UNBLOCK", "REPLY",
+       "NO-EVICT", "NO-TOUCH", "TRACKING", "CACHING", "GETREDIR", "TRACKINGINFO"});
   const auto* const known = std::ranges::find_if(
       kVerbs, [&](std::string_view word) { return equals_word(arguments[1], word); });
   const std::string_view verb = connection.client_verb = known != kVerbs.end() ? *known : "";
@@ -232,6 +232,11 @@ void client(const Arguments& arguments, Connection& connection, Action& action) 
   if (verb == "LIST") return client_list(arguments, connection, action);
   if (verb == "KILL" && size > 2) return client_kill(arguments, connection, action);
   if (verb == "UNBLOCK" && size > 2) return client_unblock(arguments, connection, action);
+  if (verb == "TRACKING" && size > 2) return client_tracking(arguments, connection, action);
+  if (verb == "CACHING" && size == 3) return client_caching(arguments, connection, action);
+  if (verb == "GETREDIR" && size == 2) return client_getredir(arguments, connection, action);
+  if (verb == "TRACKINGINFO" && size == 2)
+    return client_trackinginfo(arguments, connection, action);
   // torc evicts nothing and tracks no access times, so both options hold without any action.
   if ((verb == "NO-EVICT" || verb == "NO-TOUCH") && size == 3) {
     if (equals_word(arguments[2], "ON") || equals_word(arguments[2], "OFF")) {
@@ -242,7 +247,7 @@ void client(const Arguments& arguments, Connection& connection, Action& action) 
   if (!verb.empty()) return answer_wrong_arity("client|" + lower_case(verb), action);
   answer_refusal("ERR unknown subcommand '" + escaped(arguments[1], 64) +
                      "': torc knows CLIENT SETNAME GETNAME ID SETINFO LIST INFO KILL UNBLOCK REPLY "
-                     "NO-EVICT NO-TOUCH",
+                     "NO-EVICT NO-TOUCH TRACKING CACHING GETREDIR TRACKINGINFO",
                  action);
 }
 

@@ -21,6 +21,7 @@ bool is_question(const Command& command, const Arguments& arguments) {
   return command.handler == handlers::time || command.handler == handlers::info ||
          command.handler == handlers::dbsize || command.handler == handlers::wait ||
          command.handler == handlers::waitaof || command.handler == handlers::lastsave ||
+         (command.handler == handlers::client && equals_word(arguments[1], "TRACKING")) ||
          (command.handler == handlers::client && equals_word(arguments[1], "LIST"));
 }
 
@@ -98,10 +99,13 @@ void exec(const Arguments&, Connection& connection, Action& action) {
   const node::Database database = transaction.database.value_or(connection.database);
   if (database != connection.database && transaction.watches_any())
     transaction.refuse(": after WATCH, it must end in the database in which it began");
+  if (transaction.tracking && transaction.watches_any())
+    transaction.refuse(": after WATCH, it cannot change the tracking of the connection");
   if (!transaction.refusal.empty()) {
     return answer_error("EXECABORT Transaction discarded" + transaction.refusal, action);
   }
   if (transaction.names) connection.names = *std::move(transaction.names);
+  if (transaction.tracking) connection.tracking = *std::move(transaction.tracking);
   connection.database = database;
   action.kind = Action::Kind::kTransaction;
   action.exec = {std::move(transaction.answers), std::move(transaction.questions),
