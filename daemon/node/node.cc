@@ -118,7 +118,13 @@ void Node::Impl::take(pb::Envelope& message, bool tells_health, Permit permit) {
     case Message::kBatch:
       return replica_.on_batch(message, std::move(permit));
     case Message::kBatchReply:
+      if (tracker_ && message.batch_reply().has_records()) tracker_->on_records(from);
       return coordinator_.on_reply(message);
+    case Message::kJournalRequest:
+      return replica_.journal().on_request(message);
+    case Message::kJournalReply:
+      if (tracker_) tracker_->on_journal(message);
+      return;
     case Message::kPage:
       return page_server_.on_request(message);
     case Message::kPageReply:
@@ -216,6 +222,14 @@ void Node::Impl::on_info(RequestId id, InfoRequest request) {
   counts ? status_.count_keys(is_glance, std::move(tell)) : tell(std::nullopt);
 }
 
+void Node::Impl::on_track(RequestId id, const TrackRequest& request) {
+  if (!tracker_) {
+    const bool is_busy = coordinator_.running() + scripts_.running() + waiters_.blocked() > 0;
+    tracker_ = std::make_unique<Tracker>(runtime_, cluster_, expiry_clock_, is_busy);
+  }
+  tracker_->on_track(id, request);
+}
+
 bool Node::Impl::on_command(RequestId id, Request& request) {
   if (auto* info = std::get_if<InfoRequest>(&request)) {
     on_info(id, std::move(*info));
@@ -224,6 +238,14 @@ bool Node::Impl::on_command(RequestId id, Request& request) {
   if (const auto* const question = std::get_if<SentinelRequest>(&request)) {
     sentinel_.on_request(id, *question);
     return true;
+  }
+  if (const auto* const track = std::get_if<TrackRequest>(&request)) {
+    on_track(id, *track);
+    return true;
+  }
+  if (const auto* const subscribe = std::get_if<SubscribeRequest>(&request);
+      subscribe != nullptr && tracker_ && subscribe->verb >= SubscribeRequest::Verb::kReset) {
+    tracker_->end(connection_of(id));
   }
   // Never refused, since nobody would ask again.
   if (const auto* const subscribe = std::get_if<SubscribeRequest>(&request);
@@ -244,6 +266,7 @@ bool Node::Impl::on_command(RequestId id, Request& request) {
   }
   if (refuses(id, request)) return true;
   count(request);
+  if (tracker_) tracker_->on_request(id, request);
   if (!scripts_.prepare(id, request)) {
     scripts_.wait(id, std::move(request));
     return true;
@@ -261,6 +284,7 @@ void Node::Impl::add_to_pipeline(RequestId id, Request& request) {
   const bool is_last = !std::exchange(chain_of(request)->has_next, false);
   if (!refuses(id, request)) {
     count(request);
+    if (tracker_) tracker_->on_request(id, request);
     const bool is_first = !open->is_cut && open->commands.empty();
     open->is_cut = open->is_cut || !scripts_.prepare(id, request);
     if (!open->is_cut) {
@@ -565,6 +589,7 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
   } else {
     on_layout_changed(before);
   }
+  if (tracker_) tracker_->on_view_changed();
   events_.look();
   sentinel_.on_members_changed();
 }
@@ -644,6 +669,7 @@ void Node::Impl::on_seed_moved(const Address& former, const Address& present) {
 void Node::Impl::on_time() {
   Deadlines::Due due;
   while (runtime_.deadlines.pop(runtime_.now.at, due)) due.fire();
+  if (tracker_ && tracker_->is_idle()) tracker_.reset();
   agreement_.on_time();
   gossip_.on_time();
 }
@@ -683,6 +709,8 @@ NodeMetrics Node::Impl::metrics() const {
   metrics.copy_rate = copy_receiver_.bytes_per_second();
   metrics.operations_running = operations_running();
   metrics.blocked_clients = waiters_.blocked();
+  metrics.tracking_clients = tracker_ ? tracker_->clients() : 0;
+  metrics.tracked_keys = tracker_ ? tracker_->keys() : 0;
   metrics.operation_bytes = runtime_.permits.held();
   if (is_member()) repairer_.describe(metrics);
   metrics.closed_hlc = fence_.closed();

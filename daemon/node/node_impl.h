@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 #include <variant>
 
@@ -66,6 +67,7 @@
 #include "daemon/node/time/expiry_clock.h"
 #include "daemon/node/time/interval_clock.h"
 #include "daemon/node/time/time_desk.h"
+#include "daemon/node/tracking/tracker.h"
 
 #include "daemon/node/node.h"
 
@@ -198,6 +200,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   bool run(RequestId id, Request& request, Instant deadline);
   // Those that only clients make.
   void on_info(RequestId id, InfoRequest request);
+  void on_track(RequestId id, const TrackRequest& request);
   void run_for_client(RequestId id, Request& request);
   // False: there were none.
   bool run_inner_requests();
@@ -268,6 +271,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   Broker broker_{runtime_, cluster_};
   Sentinel sentinel_{runtime_, cluster_, broker_};
   Waiters waiters_{runtime_, cluster_, broker_};
+  std::unique_ptr<Tracker> tracker_;  // while a client tracks
   ScriptDesk scripts_{runtime_, cluster_, broker_};
   const Propose propose_ = [this](Proposal proposal) { proposer_.propose(std::move(proposal)); };
   Flusher flusher_{runtime_, cluster_, disk_, keeper_, propose_};

@@ -17,7 +17,8 @@ node::Caller caller_of(Connection& connection) {
   return {.protocol = connection.protocol,
           .may_read = connection.user == nullptr || connection.user->may_read,
           .random = next_seed(connection),
-          .database = connection.database};
+          .database = connection.database,
+          .is_tracked = connection.next_tracking().tracks_reads()};
 }
 
 pb::AtomicStep& add_call_step(pb::AtomicCommand& command, const node::Caller& caller,
@@ -30,6 +31,7 @@ pb::AtomicStep& add_call_step(pb::AtomicCommand& command, const node::Caller& ca
   step.set_denies_read(!caller.may_read);
   step.set_seed(caller.random);
   step.set_database(caller.database);
+  step.set_is_tracked(caller.is_tracked);
   return step;
 }
 

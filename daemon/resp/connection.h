@@ -52,7 +52,10 @@ struct Connection {
   bool has_used_levels = false;       // by TORC.CONSISTENCY
   uint8_t fewest_copies = UINT8_MAX;  // that a level for writes has asked for, for WAIT
   Replies replies = Replies::kOn;
+  Tracking tracking{};
 
+  // As the queued commands will leave it.
+  Tracking& next_tracking() { return transaction.tracking ? *transaction.tracking : tracking; }
   std::string stored_key(std::string_view name) const {
     return storage::stored_key(database, name);
   }

@@ -9,14 +9,19 @@ namespace torc::resp {
 
 size_t MessageQueue::Message::own_bytes() const {
   constexpr size_t kLinkBytes = 2 * sizeof(void*);
+  if (publication->has_invalidation())
+    return sizeof(Message) + kLinkBytes + sizeof(pb::Publication) + sizeof(pb::Invalidation) +
+           publication->payload().size();
   return sizeof(Message) + kLinkBytes + (pattern ? sizeof(std::string) + pattern->size() : 0);
 }
 
 size_t MessageQueue::Message::shared_bytes() const {
+  if (publication->has_invalidation()) return 0;
   return publication->channel().size() + publication->payload().size();
 }
 
 void MessageQueue::Message::write_head(std::string& out) const {
+  if (publication->has_invalidation()) return;  // its payload is RESP already (invalidations.h)
   ReplyWriter writer(out, protocol);
   writer.push(pattern ? 4 : 3);
   writer.bulk(pattern ? "pmessage" : publication->is_sharded() ? "smessage" : "message");

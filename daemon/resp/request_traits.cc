@@ -55,7 +55,7 @@ bool may_share(const node::Request& first, const node::Request& next) {
   if (const auto* const get = std::get_if<node::GetRequest>(&first)) {
     const auto* const other = std::get_if<node::GetRequest>(&next);
     return other != nullptr && other->key == get->key && other->level == get->level &&
-           other->wanted == get->wanted;
+           other->wanted == get->wanted && other->chain.is_tracked == get->chain.is_tracked;
   }
   const auto* const put = std::get_if<node::PutRequest>(&first);
   const auto* const other = std::get_if<node::PutRequest>(&next);

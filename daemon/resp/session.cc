@@ -12,6 +12,7 @@
 #include "daemon/resp/commands.h"
 #include "daemon/resp/commands/handlers.h"
 #include "daemon/resp/connection.h"
+#include "daemon/resp/invalidations.h"
 #include "daemon/resp/parser.h"
 #include "daemon/resp/pipeline.h"
 
@@ -147,7 +148,9 @@ class Session::Impl {
       if (counts_ != nullptr) action_.multi_key.count_reads(reply, (*counts_)[action_.command]);
     }
     if (!watched_.empty() && node::is_final(reply)) on_watched(id, reply);
+    const bool may_be_cached = has_tracked_ && node::is_final(reply);
     pipeline_.on_reply(id, std::move(reply));
+    if (may_be_cached) invalidations_.on_reply(id);
     if (pipeline_.turns_client_away()) give_up();
     if (pipeline_.empty()) is_followed_ = env_.has_unread_bytes();
   }
@@ -163,7 +166,10 @@ class Session::Impl {
   // The rights are those of now: they can change while it listens.
   void on_message(const node::MessageReply& message) {
     const User* const user = connection_.user.get();
-    if (stopping_ || connection_.subscriptions.all() == 0) return;
+    if (stopping_) return;
+    if (message.publication->has_invalidation())
+      return invalidations_.on_message(message.publication->invalidation());
+    if (connection_.subscriptions.all() == 0) return;
     if (user != nullptr && !user->may_receive(message.publication->channel())) return;
     pipeline_.add_message(message, connection_.protocol);
   }
@@ -212,7 +218,8 @@ class Session::Impl {
       connection_.transaction.refuse(": the rights of its user have changed");
     }
     const UserPtr before = std::exchange(connection_.user, std::move(user));
-    return (!in_parts_ && pipeline_.empty()) || connection_.user->has_rights_of(*before);
+    return (!in_parts_ && pipeline_.empty() && !connection_.tracking.is_on()) ||
+           connection_.user->has_rights_of(*before);
   }
 
   std::string& output() { return pipeline_.output(); }
@@ -269,7 +276,7 @@ class Session::Impl {
   }
   size_t held_bytes() {
     return input_capacity() + waiting_bytes() + pipeline_.entry_bytes() + output().capacity() +
-           messages().own_bytes() + timer_.held_bytes();
+           messages().own_bytes() + timer_.held_bytes() + (has_tracked_ ? tracking_bytes() : 0);
   }
   size_t waiting_bytes() const {
     return pipeline_.waiting_bytes() + connection_.transaction.held_bytes();
@@ -287,6 +294,10 @@ class Session::Impl {
 
  private:
   bool stopped() const { return stopping_ || pipeline_.overflowed() || pipeline_.is_broken(); }
+  // The Node keeps its prefixes, too, and an index of them.
+  size_t tracking_bytes() const {
+    return invalidations_.held_bytes() + 4 * connection_.tracking.prefix_bytes;
+  }
   size_t buffered_bytes() const { return input_.size() - consumed_; }
   // Bytes have come, and all before them have become commands.
   void note_arrival() {
@@ -377,7 +388,13 @@ class Session::Impl {
     const size_t bytes =
         permit_.bytes() != 0 ? 0 : parser_.consumed() + connection_.transaction.held_bytes();
     if (connection_.replies == Replies::kSkipNext) connection_.replies = Replies::kSkipThis;
+    // CLIENT CACHING holds through other CLIENT commands, and through a transaction.
+    if (connection_.tracking.has_caching && !connection_.transaction.is_open &&
+        (action_.command == 0 || commands()[action_.command - 1].handler != handlers::client)) {
+      connection_.tracking.has_caching = false;
+    }
     interpret(arguments, connection_, action_);
+    has_tracked_ |= connection_.tracking.is_on();
     if (connection_.info.needs_user) choose_limits();  // RESET ends a login
     pipeline_.begin(action_.command, arguments.size() - 1, is_silent(action_, connection_));
     if (connection_.replies == Replies::kSkipThis) connection_.replies = Replies::kOn;
@@ -433,6 +450,7 @@ class Session::Impl {
     }
     if (step_) return false;
     if (!command.is_one_step()) pipeline_.add_end(command.end_rendering(), connection_.protocol);
+    if (has_tracked_) invalidations_.on_progress();
     in_parts_ = false;
     return true;
   }
@@ -455,6 +473,8 @@ class Session::Impl {
   Connection connection_;
   CommandTimer timer_{connection_};
   Pipeline pipeline_;
+  Invalidations invalidations_{connection_, pipeline_};
+  bool has_tracked_ = false;  // at any time
   Action action_;
   node::Permit permit_;    // for a large command while it arrives, and for a large transaction
   bool in_parts_ = false;  // action_ has keys left, and its bytes are kept

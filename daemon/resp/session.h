@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -88,6 +89,8 @@ struct SessionInfo {
   bool needs_user = false;               // nothing may run before AUTH
   std::optional<ClusterNode> cluster{};  // none: it is told of a standalone Redis
   CommandLogs logs{};
+  // Whether this daemon has such a connection of that user.
+  std::function<bool(uint32_t id, std::string_view user)> has_client{};
 };
 
 struct Connection;
@@ -118,7 +121,7 @@ class Session {
   // Null before AUTH, and where there are no users.
   const UserPtr& user() const;
   // The same user with other rights. False: the connection is to be closed, since it has lost
-  // rights under which requests wait, for as long as the client likes.
+  // rights under which requests wait, for as long as the client likes, or under which it caches.
   bool set_user(UserPtr user);
 
   // Bytes ready for the socket, in order; the caller takes all of them, once what it took before

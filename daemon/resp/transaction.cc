@@ -100,6 +100,9 @@ void Transaction::add_question(node::Request question, Rendering rendering) {
   }
   if (const auto* const clients = std::get_if<node::ClientsRequest>(&question))
     words = clients->ids.size() * sizeof(uint64_t);
+  if (const auto* const track = std::get_if<node::TrackRequest>(&question)) {
+    for (const std::string& prefix : track->prefixes) words += sizeof prefix + prefix.size();
+  }
   if (!takes_command(words)) return;
   questions.push_back(std::move(question));
   answers.push_back({.rendering = rendering, .is_question = true});

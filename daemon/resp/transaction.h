@@ -13,6 +13,7 @@
 #include "daemon/node/base/request.h"
 #include "daemon/resp/client_names.h"
 #include "daemon/resp/rendering.h"
+#include "daemon/resp/tracking.h"
 
 namespace torc::resp {
 
@@ -45,6 +46,7 @@ struct Transaction {
   std::vector<node::Request> questions{};    // of those that ask the Node, and have no key
   std::optional<ClientNames> names{};        // of the connection after EXEC, if they change
   std::optional<node::Database> database{};  // likewise
+  std::optional<Tracking> tracking{};        // likewise
   size_t bytes = 0;                          // of the values in the steps, and of the texts
   size_t key_bytes = 0;
   std::string refusal{};  // if not empty: what EXEC says behind "Transaction discarded"

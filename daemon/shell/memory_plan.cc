@@ -43,6 +43,7 @@ size_t plan_memory(size_t bytes, EventLoopConfig& loop, storage::StoreMemory& st
   loop.node.offered_bytes_max = std::min(loop.node.offered_bytes_max, share(13));
   loop.node.replica_bytes_max = share(4);
   loop.node.page_cache_bytes = share(4);
+  loop.node.tracking_bytes_max = share(2);
 
   loop.storage.queue_bytes_max = share(2);  // of each of the five lanes
   // More would not make reads faster, but turns of the loop longer.

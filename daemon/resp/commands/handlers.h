@@ -96,6 +96,11 @@ TORC_HANDLER(client);
 TORC_HANDLER(client_list);
 TORC_HANDLER(client_kill);
 TORC_HANDLER(client_unblock);
+// tracking_commands.cc
+TORC_HANDLER(client_tracking);
+TORC_HANDLER(client_caching);
+TORC_HANDLER(client_getredir);
+TORC_HANDLER(client_trackinginfo);
 // server_commands.cc
 TORC_HANDLER(command);
 TORC_HANDLER(config);

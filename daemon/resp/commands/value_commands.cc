@@ -108,7 +108,9 @@ void request_read(const Command& command, const Arguments& arguments, std::strin
   request_get(key, connection.read_level, Rendering::kCall, connection, action, wanted);
   action.call = {.command = command.value,
                  .words = node::pack_words(arguments),
-                 .caller = {.protocol = connection.protocol, .random = next_seed(connection)}};
+                 .caller = {.protocol = connection.protocol,
+                            .random = next_seed(connection),
+                            .is_tracked = connection.tracking.tracks_reads()}};
 }
 
 // Only the Node has the pages of a large collection, and threads for long work.
