@@ -36,6 +36,7 @@ class Load:
     connections: int = CONNECTIONS
     depth: int = 1
     allows_null: bool = False
+    tracks: bool = False
 
     def __call__(self, server: Server) -> Figures:
         with self.started(server) as finish:
@@ -47,8 +48,8 @@ class Load:
         # Among few writers, WAITAOF often waits up to a second for a replica's next report.
         sync = server.sync if self.connections >= CONNECTIONS else "WAIT 1 0"
         words = text.replace("SYNC", f"; {sync}" if server.sync else "").split()
-        with started(command_load(), *["--nulls"] * self.allows_null, with_commas(ports or server.ports), self.connections,
-                     self.seconds, self.keys, *words) as finish:
+        with started(command_load(), *["--nulls"] * self.allows_null, *["--tracking"] * self.tracks,
+                     with_commas(ports or server.ports), self.connections, self.seconds, self.keys, *words) as finish:
             def figures() -> Figures:
                 rate, p50, p99, errors = map(float, finish().split())
                 return {RATE: rate * self.depth, "p50 ms": p50, "p99 ms": p99, ERRORS: errors}

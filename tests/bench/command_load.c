@@ -1,8 +1,8 @@
-// command_load [--nulls] PORTS CONNECTIONS SECONDS KEYS WORD...: sends a batch of commands again
-// and again to servers of the Redis protocol on loopback. The connections take the PORTS (with
-// commas) in turn, and each waits for the replies to one batch before it sends the next. The word
-// ";" separates commands that are sent together. Behind ";;" a new step begins, which waits for the
-// replies to the last. A word may end in:
+// command_load [--nulls] [--tracking] PORTS CONNECTIONS SECONDS KEYS WORD...: sends a batch of
+// commands again and again to servers of the Redis protocol on loopback. The connections take the
+// PORTS (with commas) in turn, and each waits for the replies to one batch before it sends the
+// next. The word ";" separates commands that are sent together. Behind ";;" a new step begins,
+// which waits for the replies to the last. A word may end in:
 //
 //   @k   a random number below KEYS, another one for each @k of a batch (14 digits)
 //   @s   the same number as the last @k
@@ -11,6 +11,8 @@
 //   @c   the number of the connection (14 digits)
 //
 // One word of a step may be @1 to @9: that string of the first reply to the step before.
+//
+// With --tracking each connection begins with CLIENT TRACKING ON.
 //
 // A batch has succeeded if no reply contains an error or, without --nulls, is null. Prints the
 // successful batches per second, the median and the 99th percentile of the time of all batches in
@@ -279,7 +281,7 @@ static bool run(struct Batch* batch, struct Client* clients, int connections, do
 }
 
 static int usage(void) {
-  fputs("command_load [--nulls] PORTS CONNECTIONS SECONDS KEYS WORD...\n", stderr);
+  fputs("command_load [--nulls] [--tracking] PORTS CONNECTIONS SECONDS KEYS WORD...\n", stderr);
   return 2;
 }
 
@@ -287,6 +289,9 @@ int main(int argc, char** argv) {
   const bool allows_null = argc > 1 && strcmp(argv[1], "--nulls") == 0;
   argc -= allows_null;
   argv += allows_null;
+  const bool tracks = argc > 1 && strcmp(argv[1], "--tracking") == 0;
+  argc -= tracks;
+  argv += tracks;
   if (argc < 6) return usage();
   int ports[kPortsMax];
   int port_count = 0;
@@ -305,6 +310,11 @@ int main(int argc, char** argv) {
   for (int i = 0; i < connections; ++i) {
     clients[i].context = redisConnect("127.0.0.1", ports[i % port_count]);
     if (clients[i].context == NULL || clients[i].context->err != 0) fail("cannot connect");
+    if (tracks) {
+      redisReply* reply = redisCommand(clients[i].context, "CLIENT TRACKING ON");
+      if (reply == NULL || reply->type != REDIS_REPLY_STATUS) fail("cannot track");
+      freeReplyObject(reply);
+    }
     clients[i].number = i;
     clients[i].text = strdup(batch.text);
     if (clients[i].text == NULL) fail("out of memory");

@@ -75,6 +75,9 @@ def rows(options: Options) -> Rows:
     yield row("TORC.GETV of a causal key", "TORC.GETV causal:@k", causal_keys, in_valkey="GET causal:@k")
     yield row("TORC.GETV, and TORC.SETV with that causal context", f"TORC.GETV causal:@k ;; TORC.SETV causal:@s {VALUE} CONTEXT @1",
               causal_keys, in_valkey=f"GET causal:@k ;; SET causal:@s {VALUE} SYNC")
+    cached = Fill(KEYS, "SET cached:@k @v")
+    yield Row("GET with CLIENT TRACKING on", servers, Load("GET cached:@k", seconds, KEYS, tracks=True), [cached])
+    yield Row("SET with CLIENT TRACKING on", servers, Load(f"SET cached:@k {VALUE} SYNC", seconds, KEYS, tracks=True), [cached])
     yield row("SELECT 1 and SET", f"SELECT 1 ; SET value:@k {VALUE} SYNC")
     yield row("a script with an undeclared key", f"{UNDECLARED} 0 @k SYNC", UNDECLARED)
     for size, connections in [(10, 50), (large, 1)]:
