@@ -70,6 +70,11 @@ TEST_CASE("tracking: transactions and scripts track what they read, declared or 
   story.told_within(seconds(1));
   for (const char* key : {"a", "b", "c", "written"}) story.set(1, key, "new");
   CHECK(story.told_within(milliseconds(50)) == Words{"a", "c"});
+
+  // On one key it becomes a transaction only when it meets the other.
+  story.call(0, request_on({"written"}, {tracked(script)}), kClient);
+  story.set(1, "c", "newer");
+  CHECK(story.told_within(milliseconds(50)) == Words{"c"});
 }
 
 TEST_CASE("tracking: the owners tell of a write whose daemon dies right after the store") {

@@ -19,6 +19,7 @@ Command as_transaction(Command& command) {
   request->withdrawal = atomic.withdrawal;
   request->command.mutable_steps()->Swap(atomic.command.mutable_steps());
   request->command.set_returned_bytes_max(atomic.command.returned_bytes_max());
+  request->command.set_lists_used_keys(atomic.command.lists_used_keys());
   request->keys.push_back({std::move(atomic.key), true, std::move(atomic.command)});
   return {command.id, command.deadline, SharedTransaction{std::move(request)}};
 }
