@@ -24,6 +24,9 @@ std::string flags_of(const Connection& connection, const SocketFacts& socket) {
   if (connection.subscriptions.of_pubsub() > 0) flags += 'P';
   if (connection.transaction.is_open) flags += 'x';
   if (socket.is_blocked) flags += 'b';
+  if (connection.tracking.is_on()) flags += 't';
+  if (connection.tracking.is_broken) flags += 'R';
+  if (connection.tracking.mode == Tracking::Mode::kBroadcast) flags += 'B';
   return flags.empty() ? "N" : flags;
 }
 
@@ -76,6 +79,7 @@ std::string client_line(const Connection& connection) {
   const Usage usage = connection.usage();
   const Transaction& transaction = connection.transaction;
   const node::SubscriptionCounts& subscriptions = connection.subscriptions;
+  const Tracking& tracking = connection.tracking;
   using std::to_string;
   const auto fields = std::to_array<std::pair<std::string_view, std::string>>(
       {{"id", to_string(connection.info.client_id())},
@@ -104,7 +108,8 @@ std::string client_line(const Connection& connection) {
        {"events", "r"},
        {"cmd", last_command_of(connection, usage.last_command)},
        {"user", std::string(connection.user_name())},
-       {"redir", "-1"},
+       {"redir",
+        tracking.is_on() ? to_string(connection.info.client_id_of(tracking.redirect)) : "-1"},
        {"resp", to_string(static_cast<int>(connection.protocol))},
        {"lib-name", connection.names.library},
        {"lib-ver", connection.names.library_version}});

@@ -103,6 +103,9 @@ void Transaction::add_question(node::Request question, Rendering rendering) {
   if (const auto* const script = std::get_if<node::ScriptRequest>(&question)) {
     for (const std::string& word : script->words) words += sizeof word + word.size();
   }
+  if (const auto* const track = std::get_if<node::TrackRequest>(&question)) {
+    for (const std::string& prefix : track->prefixes) words += sizeof prefix + prefix.size();
+  }
   if (!takes_command(words)) return;
   questions.push_back(std::move(question));
   answers.push_back({.rendering = rendering, .is_question = true});

@@ -52,6 +52,9 @@ class Env {
   // Answered by Node::on_clients_selected with the same asker. Only called if some daemon of the
   // cluster is given a ClientsRequest.
   virtual void select_clients(NodeId /*asker*/, const pb::ClientsOrder& /*order*/) {}
+  // A small record, if storage has it in memory; else nothing. It may be out of date, so it is only
+  // good for a guess. Also called from jobs.
+  virtual std::string peek(uint32_t /*partition*/, std::string_view /*key*/) { return {}; }
 
   // From now on, frames carry this cluster id and frames of other clusters are refused.
   virtual void set_cluster(uint64_t cluster_id) = 0;

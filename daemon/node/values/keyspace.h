@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <span>
@@ -62,9 +63,15 @@ struct Key {
   uint64_t new_entries = 0;  // of a stream: about so many are left for a blocked reader
   // The value is a copy of this key's, whose pages serve it until it is stored.
   std::optional<std::string_view> copied_from{};
+  // As in pb::UsedKey.
+  uint64_t stamp = 0;
+  bool is_read = false;
+  bool is_tracked = false;
 
   std::string_view key_of_pages() const { return copied_from.value_or(name); }
 };
+
+using Guess = std::function<AtomicState(std::string_view key)>;
 
 struct Keyspace {
   // By name. A single one needs none: the steps of its batch name no other.
@@ -90,8 +97,10 @@ struct Keyspace {
   storage::TreeLimits limits{};
   // A command has lacked a page, and has failed. What has come of the steps is void.
   bool lacks_pages = false;
-  // Likewise these keys, which stand here as absent ones (other_keys.h).
+  bool lists_used_keys = false;  // as the command asks
+  // Likewise these keys, which stand here as `guess` has them, or else as absent (other_keys.h).
   std::map<std::string, Key, std::less<>> lacking{};
+  const Guess* guess = nullptr;
 
   size_t answer_bytes() const { return (is_listing ? kListingBytesMax : kOutcomeBytesMax) - room; }
 
