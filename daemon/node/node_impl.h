@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 #include <variant>
 
@@ -12,6 +13,8 @@
 #include "daemon/node/base/time_state.h"
 #include "daemon/node/base/topology_hooks.h"
 #include "daemon/node/blocking/waiters.h"
+#include "daemon/node/clients/client_desk.h"
+#include "daemon/node/clients/monitors.h"
 #include "daemon/node/coordinator/coordinator.h"
 #include "daemon/node/epochs/agreement_link.h"
 #include "daemon/node/epochs/autopilot.h"
@@ -58,6 +61,7 @@
 #include "daemon/node/repair/repairer.h"
 #include "daemon/node/replica/page_server.h"
 #include "daemon/node/replica/replica.h"
+#include "daemon/node/scans/random_key.h"
 #include "daemon/node/scans/scanner.h"
 #include "daemon/node/scripts/script_desk.h"
 #include "daemon/node/sentinel/sentinel.h"
@@ -66,6 +70,7 @@
 #include "daemon/node/time/expiry_clock.h"
 #include "daemon/node/time/interval_clock.h"
 #include "daemon/node/time/time_desk.h"
+#include "daemon/node/tracking/tracker.h"
 
 #include "daemon/node/node.h"
 
@@ -127,6 +132,8 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
     waiters_.drain();
   }
   void on_clients_gone() { drain_.on_clients_gone(); }
+  ClientDesk& clients() { return clients_; }
+  Monitors& monitors() { return monitors_; }
   bool is_draining() const { return drain_.stage() != Drain::Stage::kServing; }
   bool is_drained() const { return drain_.stage() == Drain::Stage::kDrained; }
   void shutdown() { gossip_.leave(); }
@@ -180,7 +187,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   size_t operations_running() const {
     return coordinator_.running() + stand_ins_.running() + scanner_.running() + status_.running() +
            changes_.running() + backups_.running() + time_desk_.running() + flusher_.running() +
-           broker_.running() + scripts_.running() + tags_.running();
+           broker_.running() + scripts_.running() + tags_.running() + clients_.running();
   }
 
   void on_heard(const pb::Envelope& message, bool tells_health);
@@ -198,6 +205,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   bool run(RequestId id, Request& request, Instant deadline);
   // Those that only clients make.
   void on_info(RequestId id, InfoRequest request);
+  void on_track(RequestId id, const TrackRequest& request);
   void run_for_client(RequestId id, Request& request);
   // False: there were none.
   bool run_inner_requests();
@@ -268,6 +276,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   Broker broker_{runtime_, cluster_};
   Sentinel sentinel_{runtime_, cluster_, broker_};
   Waiters waiters_{runtime_, cluster_, broker_};
+  std::unique_ptr<Tracker> tracker_;  // while a client tracks
   ScriptDesk scripts_{runtime_, cluster_, broker_};
   const Propose propose_ = [this](Proposal proposal) { proposer_.propose(std::move(proposal)); };
   Flusher flusher_{runtime_, cluster_, disk_, keeper_, propose_};
@@ -301,6 +310,8 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
       }};
   ChangeDesk changes_{runtime_, cluster_, time_, status_, propose_};
   TagDesk tags_{runtime_, cluster_};
+  ClientDesk clients_{runtime_, cluster_};
+  Monitors monitors_{runtime_, cluster_, broker_};
   MemberEvents events_{runtime_, cluster_, [this](std::string event) {
                          broker_.announce(kMembersChannel, std::move(event));
                        }};

@@ -52,12 +52,17 @@ struct Connection {
   bool has_used_levels = false;       // by TORC.CONSISTENCY
   uint8_t fewest_copies = UINT8_MAX;  // that a level for writes has asked for, for WAIT
   Replies replies = Replies::kOn;
+  Tracking tracking{};
 
+  // As the queued commands will leave it.
+  Tracking& next_tracking() { return transaction.tracking ? *transaction.tracking : tracking; }
   std::string stored_key(std::string_view name) const {
     return storage::stored_key(database, name);
   }
   // In RESP2 a reply could not be told from a message, so few commands are taken.
-  bool is_listening() const { return subscriptions.all() > 0 && protocol == Protocol::kResp2; }
+  bool is_listening() const {
+    return subscriptions.of_pubsub() > 0 && protocol == Protocol::kResp2;
+  }
   // It has to log in before anything else.
   bool is_stranger() const { return info.needs_user && user == nullptr; }
   std::string_view user_name() const { return user == nullptr ? kDefaultUser : user->name; }

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -46,6 +47,7 @@ struct SocketFacts {
   int descriptor = -1;
   uint64_t age_seconds = 0;
   uint64_t idle_seconds = 0;
+  bool is_blocked = false;
 };
 
 // What the requests of an ended session hold until the Node has answered them.
@@ -73,6 +75,8 @@ class SessionEnv {
                                             const std::string& password) = 0;
 };
 
+class MonitorFeed;
+
 // The one node of the Redis Cluster that a client is told of.
 struct ClusterNode {
   std::string host;
@@ -88,6 +92,19 @@ struct SessionInfo {
   bool needs_user = false;               // nothing may run before AUTH
   std::optional<ClusterNode> cluster{};  // none: it is told of a standalone Redis
   CommandLogs logs{};
+  // Whether this daemon has such a connection of that user.
+  std::function<bool(uint32_t id, std::string_view user)> has_client{};
+  // Random for each daemon process, so that clients of different daemons show different ids.
+  uint64_t client_id_base = 0;
+  bool syncs_each_write = true;
+  MonitorFeed* monitor_feed = nullptr;
+
+  // What CLIENT ID answers.
+  uint64_t client_id() const { return client_id_base + id; }
+  // That of another connection of this daemon; 0 for 0.
+  int64_t client_id_of(uint32_t other) const {
+    return other != 0 ? static_cast<int64_t>(client_id_base + other) : 0;
+  }
 };
 
 struct Connection;
@@ -118,7 +135,7 @@ class Session {
   // Null before AUTH, and where there are no users.
   const UserPtr& user() const;
   // The same user with other rights. False: the connection is to be closed, since it has lost
-  // rights under which requests wait, for as long as the client likes.
+  // rights under which requests wait, for as long as the client likes, or under which it caches.
   bool set_user(UserPtr user);
 
   // Bytes ready for the socket, in order; the caller takes all of them, once what it took before

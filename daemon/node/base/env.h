@@ -49,6 +49,9 @@ class Env {
   // Once for each request, and for each message to a subscriber (MessageReply).
   virtual void answer(RequestId request, Reply reply) = 0;
   virtual uint64_t random() = 0;
+  // Answered by Node::on_clients_selected with the same asker. Only called if some daemon of the
+  // cluster is given a ClientsRequest.
+  virtual void select_clients(NodeId /*asker*/, const pb::ClientsOrder& /*order*/) {}
   // A small record, if storage has it in memory; else nothing. It may be out of date, so it is only
   // good for a guess. Also called from jobs.
   virtual std::string peek(uint32_t /*partition*/, std::string_view /*key*/) { return {}; }

@@ -199,8 +199,9 @@ Key Draft::key() {
   end_fields();
   if (!record_.tombstone)
     return {.name = key_.name,
-            .state = {std::string(record_.value), storage::key_expiry_of(record_), record_.type}};
-  if (!is_causal_) return {.name = key_.name};
+            .state = {std::string(record_.value), storage::key_expiry_of(record_), record_.type},
+            .stamp = log_.changed};
+  if (!is_causal_) return {.name = key_.name, .stamp = log_.changed};
   return {.name = key_.name,
           .state = {siblings_of(record_), record_.expires_at(), ValueType::kCausal}};
 }

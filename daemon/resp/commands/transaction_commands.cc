@@ -17,10 +17,14 @@ bool is_backdated(const node::Request& request) {
 }
 
 // It only describes the daemon or the cluster, so it need not be a part of the atomic step.
-bool is_question(const Command& command, const Arguments& arguments) {
+bool is_question(const Command& command, const Arguments& arguments, const Action& action) {
+  if (command.handler == handlers::script || command.handler == handlers::function)
+    return std::get<node::ScriptRequest>(action.request).only_reads();
   return command.handler == handlers::time || command.handler == handlers::info ||
          command.handler == handlers::dbsize || command.handler == handlers::wait ||
          command.handler == handlers::waitaof || command.handler == handlers::lastsave ||
+         command.handler == handlers::random_key ||
+         (command.handler == handlers::client && equals_word(arguments[1], "TRACKING")) ||
          (command.handler == handlers::client && equals_word(arguments[1], "LIST"));
 }
 
@@ -55,8 +59,10 @@ void queue(const Command& command, const Arguments& arguments, Connection& conne
   const bool is_step = is_request && node::command_of(action.request) != nullptr;
   if (is_request && is_backdated(action.request)) {
     transaction.refuse(": its commands happen now, and none can have AT");
-  } else if (!is_text && !is_step && !is_question(command, arguments)) {
+  } else if (!is_text && !is_step && !is_question(command, arguments, action)) {
+    const bool has_verb = command.group == "scripting" || command.handler == handlers::client;
     transaction.refuse(": '" + lower_case(command.name) +
+                       (has_verb ? "|" + lower_case(arguments[1]) : "") +
                        "' is no change or read of given keys, and cannot be in a transaction");
   }
   const bool was_refused = !transaction.refusal.empty();
@@ -98,10 +104,13 @@ void exec(const Arguments&, Connection& connection, Action& action) {
   const node::Database database = transaction.database.value_or(connection.database);
   if (database != connection.database && transaction.watches_any())
     transaction.refuse(": after WATCH, it must end in the database in which it began");
+  if (transaction.tracking && transaction.watches_any())
+    transaction.refuse(": after WATCH, it cannot change the tracking of the connection");
   if (!transaction.refusal.empty()) {
     return answer_error("EXECABORT Transaction discarded" + transaction.refusal, action);
   }
   if (transaction.names) connection.names = *std::move(transaction.names);
+  if (transaction.tracking) connection.tracking = *std::move(transaction.tracking);
   connection.database = database;
   action.kind = Action::Kind::kTransaction;
   action.exec = {std::move(transaction.answers), std::move(transaction.questions),

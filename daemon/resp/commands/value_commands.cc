@@ -108,7 +108,9 @@ void request_read(const Command& command, const Arguments& arguments, std::strin
   request_get(key, connection.read_level, Rendering::kCall, connection, action, wanted);
   action.call = {.command = command.value,
                  .words = node::pack_words(arguments),
-                 .caller = {.protocol = connection.protocol, .random = next_seed(connection)}};
+                 .caller = {.protocol = connection.protocol,
+                            .random = next_seed(connection),
+                            .is_tracked = connection.tracking.tracks_reads()}};
 }
 
 // Only the Node has the pages of a large collection, and threads for long work.
@@ -253,11 +255,14 @@ void script(const Arguments& arguments, Connection& /*connection*/, Action& acti
   } else if (what == "list") {
     if (arguments.size() != 2) return answer_wrong_arity("script|list", action);
     asked.verb = Verb::kList;
+  } else if (what == "show") {
+    if (arguments.size() != 3) return answer_wrong_arity("script|show", action);
+    asked = {Verb::kShow, {lower_case(arguments[2].substr(0, 64))}};
   } else if (what == "kill") {
     return answer_error(kNotBusy, action);
   } else if (what != "flush") {
     return answer_refusal("ERR unknown subcommand '" + escaped(arguments[1], 64) +
-                              "': torc knows SCRIPT LOAD EXISTS LIST FLUSH",
+                              "': torc knows SCRIPT LOAD EXISTS SHOW LIST FLUSH",
                           action);
   } else if (arguments.size() > 3 || (arguments.size() == 3 && !equals_word(arguments[2], "SYNC") &&
                                       !equals_word(arguments[2], "ASYNC"))) {
