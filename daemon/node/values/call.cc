@@ -154,6 +154,19 @@ void Call::copy(size_t from, Key& to) {
   put(to, source.state);
   to.copied_from = source.key_of_pages();
   to.new_entries = 1;
+  to.was_there = false;  // Valkey calls it new in any case
+}
+
+void Call::add_events(Key& changed, std::string_view event) {
+  if (is_void()) return;
+  const bool is_there = changed.state.value.has_value();
+  const bool was_there = std::exchange(changed.was_there, is_there);
+  if (!was_there && !is_there) return;
+  EventList& list = keyspace.notified;
+  if (!was_there) list.add(changed.name, "new");
+  list.add(changed.name, event.empty() ? std::string_view(lower_case(arguments[0])) : event);
+  if (!is_there && event != "del" && event != "expired" && !event.ends_with("_from"))
+    list.add(changed.name, "del");
 }
 
 void Call::expect_listing(uint64_t bytes_min, uint64_t likely_bytes) {

@@ -109,6 +109,22 @@ class Call {
   // With its expiry. It reads no page, whatever the size.
   void copy(size_t from, Key& to);
 
+  // ---- Keyspace notifications (key_events.h), after the change
+
+  // The events `new` before it, and `del` behind it, follow from what has become of the key. One
+  // that neither was nor is there has none. Without a name the event is named as the command.
+  void notify(size_t i, std::string_view event = {}) {
+    if (notifies()) notify(key(i), event);
+  }
+  void notify(Key& changed, std::string_view event) {
+    if (notifies()) add_events(changed, event);
+  }
+  // Of a result that has replaced the key: an empty one has only deleted it.
+  void notify_stored(size_t i, std::string_view event = {}) {
+    if (notifies()) notify(i, exists(i) ? event : "del");
+  }
+  bool notifies() const { return keyspace.notified.classes != 0; }
+
   // ---- What comes from a value
 
   // Fails unless the caller may read.
@@ -131,6 +147,7 @@ class Call {
 
  private:
   Key& find_key(Database database, size_t i);
+  void add_events(Key& changed, std::string_view event);
 
   Caller& caller_;
   std::string& out_;

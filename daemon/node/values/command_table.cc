@@ -223,6 +223,30 @@ constexpr auto kRowsByName = [] {
 
 constexpr uint64_t kWorkOfCall = 100;
 
+// Of the keys that it only looks up, or whose values it answers.
+void notify_misses(const ValueCommand& command, Call& call) {
+  constexpr auto kReadFirst =
+      std::to_array<std::string_view>({"COPY", "GEORADIUS", "GEORADIUSBYMEMBER", "GETDEL", "GETEX",
+                                       "GETSET", "HGETEX", "SORT", "XACK", "XAUTOCLAIM", "XCLAIM"});
+  const std::string_view name = command.name;
+  const std::vector<size_t> all = command.keys_in(call.arguments);
+  std::span<const size_t> read = all;
+  if (all.empty() || name == "OBJECT" || name == "MEMORY") return;
+  if (name.ends_with("STORE") || name == "BITOP") {
+    read = read.subspan(1);
+  } else if (std::ranges::contains(kReadFirst, name) ||
+             (name == "SET" && command.outlook(call.arguments).reveals) ||
+             (name == "BITFIELD" && command.outlook(call.arguments).only_reads)) {
+    read = read.first(1);
+  } else if (!command.reads() && name != "PFMERGE") {
+    return;
+  }
+  for (const size_t i : read) {
+    const Key* const key = call.keyspace.find(storage::stored_key(call.database(), call[i]));
+    if (key != nullptr && !key->state.value) call.keyspace.notified.add(key->name, "keymiss");
+  }
+}
+
 }  // namespace
 
 std::vector<size_t> CommandFacts::keys_in(const Arguments& arguments) const {
@@ -252,9 +276,14 @@ const ValueCommand* find_value_command(std::string_view name) {
 std::string run_call(const ValueCommand& command, const Arguments& arguments, Caller& caller,
                      Keyspace& keyspace, std::string& out) {
   Call call(arguments, caller, keyspace, out);
+  const size_t notified = keyspace.notified.events.size();
+  if ((keyspace.notified.classes & kMissEvents) != 0) notify_misses(command, call);
   command.function(call);
   keyspace.work += kWorkOfCall + arguments.size() + out.size() / 4;
-  if (call.failed()) out.clear();
+  if (call.failed()) {
+    out.clear();
+    keyspace.notified.events.resize(notified);
+  }
   return call.take_error();
 }
 

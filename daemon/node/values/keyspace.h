@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "daemon/node/base/request.h"
+#include "daemon/node/values/key_events.h"
 #include "storage/tree/pages.h"
 
 namespace torc::node {
@@ -60,6 +61,7 @@ struct Key {
   std::string_view name{};
   AtomicState state{};
   bool is_written = false;   // be it the value that was there
+  bool was_there = false;    // at its last event; only while there are any (Call::notify)
   uint64_t new_entries = 0;  // of a stream: about so many are left for a blocked reader
   // The value is a copy of this key's, whose pages serve it until it is stored.
   std::optional<std::string_view> copied_from{};
@@ -88,6 +90,7 @@ struct Keyspace {
   // A few bytes of a transaction could else fill and delete 16 MiB hundreds of times.
   size_t zeros_left = kValueBytesMax;
   std::vector<pb::Publication> publications{};
+  EventList notified{};
   std::string retry_words{};             // as in pb::AtomicOutcome
   storage::PageSource* pages = nullptr;  // null: every page is lacking
   storage::TreeLimits limits{};

@@ -62,11 +62,15 @@ pb::StepOutcome restore(const pb::AtomicStep& step, Key& key, Keyspace& keyspace
   std::optional<std::string> root;
   if (!storage::tree::stays_flat(type, step.value(), keyspace.limits))
     root = storage::tree::root_of(type, step.value(), keyspace.limits);
+  const bool was_there = key.state.value.has_value();
   key.state.value = std::move(root).value_or(step.value());
   key.state.type = type;
   Expiry expiry;
   if (step.has_expires_at_ms()) expiry.at_ms = step.expires_at_ms();
   set_expiry(key, expiry, keyspace);
+  if (key.state.value) keyspace.notified.add(key.name, "new");
+  if (key.state.value || was_there)
+    keyspace.notified.add(key.name, key.state.value ? "restore" : "del");
   return outcome;
 }
 
@@ -125,10 +129,16 @@ bool has_script(const pb::AtomicCommand& command) {
 pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace) {
   pb::AtomicOutcome outcome;
   const size_t bytes_max = keyspace.returned_bytes_max = command.returned_bytes_max();
+  for (Key& key : keyspace.notified.classes != 0 ? keyspace.keys : std::span<Key>())
+    key.was_there = key.state.value.has_value();
   // The steps are undone if one aborts, their outcome is too large, or they take too long.
   std::vector<Key> before;
   if (bytes_max != 0 || command.steps_size() > 1 || has_script(command))
     before.assign(keyspace.keys.begin(), keyspace.keys.end());
+  const auto undo = [&] {
+    std::ranges::move(before, keyspace.keys.begin());
+    keyspace.notified.events.clear();
+  };
   std::string abort_error;
   for (const pb::AtomicStep& step : command.steps()) {
     if (keyspace.work > kAllWorkMax) {
@@ -140,7 +150,7 @@ pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace) {
     keyspace.is_cut_short |= keyspace.is_hurried && keyspace.work > kQuickWorkMax &&
                              outcome.steps_size() < command.steps_size() && !before.empty();
     if (keyspace.is_cut_short) {
-      std::ranges::move(before, keyspace.keys.begin());
+      undo();
       return {};
     }
     if (done.aborts()) {
@@ -153,12 +163,12 @@ pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace) {
   }
   // A step whose answer was withheld has not run, and the error may come from that.
   if (!abort_error.empty() && keyspace.withheld_bytes == 0) {
-    std::ranges::move(before, keyspace.keys.begin());
+    undo();
     return all_aborted(command, abort_error);
   }
   if (const size_t bytes = keyspace.answer_bytes() + keyspace.withheld_bytes;
       bytes_max != 0 && bytes > bytes_max) {
-    std::ranges::move(before, keyspace.keys.begin());
+    undo();
     outcome.Clear();
     // With a margin, or a collection that keeps growing would never fit.
     outcome.set_refused_bytes(keyspace.is_listing ? bytes + bytes / 8 : bytes);

@@ -40,7 +40,6 @@ std::string* string_to_change(Call& call, size_t bytes_min) {
   if (call.failed()) return nullptr;
   call.keyspace.zeros_left -= bytes - before;
   Key& key = call.key(1);
-  key.is_written |= bytes > before;
   std::string& value = key.state.value ? *key.state.value : key.state.value.emplace();
   value.resize(bytes);
   return &value;
@@ -98,7 +97,8 @@ std::vector<FieldOperation> field_operations(Call& call) {
 }
 
 // Answers it, too. `value` is that of the first key.
-void run_field_operation(Call& call, const FieldOperation& operation, std::string& value) {
+void run_field_operation(Call& call, const FieldOperation& operation, std::string& value,
+                         bool& has_changed) {
   const auto& [verb, field, number, overflow] = operation;
   const int64_t before = field.read(value);
   if (verb == FieldOperation::Verb::kGet) return call.reply.integer(before);
@@ -107,7 +107,18 @@ void run_field_operation(Call& call, const FieldOperation& operation, std::strin
   if (!after) return call.reply.null();
   call.reply.integer(adds ? *after : before);
   field.write(value, *after);
-  call.key(1).is_written |= *after != before;
+  has_changed |= *after != before;
+}
+
+// `bytes`: up to the last field that is written.
+void change_fields(Call& call, std::span<const FieldOperation> operations, size_t bytes) {
+  bool has_changed = bytes > call.value(1, ValueType::kString).size();
+  std::string* const value = string_to_change(call, bytes);
+  if (value == nullptr) return;
+  for (const FieldOperation& operation : operations)
+    run_field_operation(call, operation, *value, has_changed);
+  call.key(1).is_written |= has_changed;
+  if (has_changed) call.notify(1, "setbit");
 }
 
 // Zeros follow the source. REQUIRES: it is no longer than the result.
@@ -142,8 +153,8 @@ void setbit(Call& call) {
   const BitField field{bit_offset(call, 2)};
   const int64_t bit = call.integer(3, kBadBit);
   if (bit != 0 && bit != 1) call.fail(kBadBit);
-  if (std::string* const value = string_to_change(call, field.bytes()))
-    run_field_operation(call, {FieldOperation::Verb::kSet, field, bit}, *value);
+  const FieldOperation operation{FieldOperation::Verb::kSet, field, bit};
+  change_fields(call, {&operation, 1}, field.bytes());
 }
 
 void bitfield(Call& call) {
@@ -164,8 +175,8 @@ void bitfield(Call& call) {
     call.reveal();
     for (const FieldOperation& operation : operations)
       call.reply.integer(operation.field.read(value));
-  } else if (std::string* const value = string_to_change(call, bytes)) {
-    for (const FieldOperation& operation : operations) run_field_operation(call, operation, *value);
+  } else {
+    change_fields(call, operations, bytes);
   }
 }
 
@@ -197,6 +208,7 @@ void bitop(Call& call) {
   }
   call.show_count(bytes);
   call.put(2, bytes > 0 ? AtomicState{std::move(result)} : AtomicState());
+  call.notify_stored(2, "set");
 }
 
 void bitcount(Call& call) {

@@ -253,6 +253,8 @@ void restore(Call& call) {
   if (ms > 0) (options.is_absolute ? expiry.at_ms : expiry.in_ms) = ms;
   call.key(1).state.expires_at_ms = 0;
   set_expiry(call.key(1), expiry, call.keyspace);
+  call.key(1).was_there &= !call.exists(1);  // Valkey calls it new in any case
+  call.notify_stored(1, "restore");
   call.reply.simple("OK");
 }
 

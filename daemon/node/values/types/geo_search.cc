@@ -328,6 +328,7 @@ void geosearch(Call& call) {
   sort_members(call, members);
   call.show_count(members.size());
   call.replace(query.destination, kSortedSet, encoded(members));
+  call.notify_stored(query.destination, call.is(0, "GEOSEARCHSTORE") ? "" : "georadiusstore");
 }
 
 }  // namespace torc::node::commands

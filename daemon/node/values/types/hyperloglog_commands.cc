@@ -28,6 +28,7 @@ std::string counter_to_change(Call& call) {
 void store_counter(Call& call, std::string counter) {
   hll::mark_cache_stale(counter);
   call.put(1, {std::move(counter), call.key(1).state.expires_at_ms});
+  call.notify(1, "pfadd");
 }
 
 // Of all keys of a command.

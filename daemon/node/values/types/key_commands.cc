@@ -43,6 +43,7 @@ void del(Call& call) {
   for (size_t i = 1; i < call.size(); ++i) {
     count += call.exists(i);
     call.put(i, {});
+    call.notify(i, "del");
   }
   call.show_count(count);
 }
@@ -64,7 +65,7 @@ void expire(Call& call) {
   const bool is_set = key.state.value && may_expire(options, key.state.expires_at_ms,
                                                     options.expiry.time_in(call.keyspace));
   call.reply.integer(is_set ? 1 : 0);
-  if (is_set) set_expiry(key, options.expiry, call.keyspace);
+  if (is_set) change_expiry(call, key, options.expiry);
 }
 
 void ttl(Call& call) {
@@ -85,6 +86,8 @@ void rename(Call& call) {
   if (call[1] != call[2]) {
     call.copy(1, call.key(2));
     call.put(1, {});
+    call.notify(1, "rename_from");
+    call.notify(2, "rename_to");
   }
   only_new ? call.reply.integer(1) : call.reply.simple("OK");
 }
@@ -104,7 +107,10 @@ void copy(Call& call) {
   if (call[1] == call[2] && database == call.database()) call.fail(kSameKeys);
   Key& target = call.key_in(database, 2);
   const bool copies = call.exists(1) && (replaces || !target.state.value);
-  if (copies) call.copy(1, target);
+  if (copies) {
+    call.copy(1, target);
+    call.notify(target, "copy_to");
+  }
   call.reply.integer(copies ? 1 : 0);
 }
 
@@ -116,6 +122,8 @@ void move_key(Call& call) {
   if (moves) {
     call.copy(1, target);
     call.put(1, {});
+    call.notify(1, "move_from");
+    call.notify(target, "move_to");
   }
   call.reply.integer(moves ? 1 : 0);
 }

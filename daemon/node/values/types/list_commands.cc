@@ -27,6 +27,10 @@ void pop_elements(Call& call, List& list, bool at_right, size_t count) {
   list.keep_only(at_right ? Range{0, size - count} : Range{count, size});
 }
 
+void notify_pop(Call& call, size_t key, bool at_right) {
+  call.notify(key, at_right ? "rpop" : "lpop");
+}
+
 // Of the index in word 2; empty if the list has no such element.
 Range place_in(Call& call, size_t size) {
   const int64_t index = call.integer(2);
@@ -76,6 +80,7 @@ void push(Call& call) {
     return call.reply.integer(0);
   call.show_count(list.size() + call.size() - 2);
   list.push(names_right(call), words_from(call, 2));
+  call.notify(1, names_right(call) ? "rpush" : "lpush");
 }
 
 void pop(Call& call) {
@@ -87,6 +92,7 @@ void pop(Call& call) {
   const size_t count = std::min(wanted, list.size());
   if (has_count) call.reply.array(count);
   pop_elements(call, list, names_right(call), count);
+  if (count > 0) call.notify(1);
 }
 
 void pop_first_list(Call& call) {
@@ -96,6 +102,7 @@ void pop_first_list(Call& call) {
   call.reply.array(2);
   call.reply.bulk(call[key]);
   pop_elements(call, list, call.is(0, "BRPOP"), 1);
+  notify_pop(call, key, call.is(0, "BRPOP"));
 }
 
 void lmpop(Call& call) {
@@ -108,6 +115,7 @@ void lmpop(Call& call) {
   call.reply.bulk(call[key]);
   call.reply.array(count);
   pop_elements(call, list, options.is_from_end, count);
+  notify_pop(call, key, options.is_from_end);
 }
 
 void lmove(Call& call) {
@@ -126,6 +134,8 @@ void lmove(Call& call) {
   if (call.is_void()) popped = before;
   // It may have been empty in between.
   if (call[1] == call[2]) popped.state.expires_at_ms = before.state.expires_at_ms;
+  call.notify(2, to_right ? "rpush" : "lpush");
+  notify_pop(call, 1, from_right);
 }
 
 void llen(Call& call) {
@@ -145,6 +155,7 @@ void lset(Call& call) {
   if (place.size() == 0) return call.fail("ERR index out of range");
   call.reply.simple("OK");
   list.set(place.begin, call[3]);
+  call.notify(1);
 }
 
 void lrange(Call& call) {
@@ -163,6 +174,7 @@ void ltrim(Call& call) {
   List list(call, 1);
   call.reply.simple("OK");
   list.keep_only(range_of(first, last, list.size()));
+  call.notify(1);
 }
 
 void linsert(Call& call) {
@@ -172,6 +184,7 @@ void linsert(Call& call) {
   if (pivot.empty()) return call.reply.integer(list.size() == 0 ? 0 : -1);
   call.show_count(list.size() + 1);
   list.insert(pivot[0] + (call.is(2, "AFTER") ? 1 : 0), call[4]);
+  call.notify(1);
 }
 
 void lrem(Call& call) {
@@ -181,7 +194,9 @@ void lrem(Call& call) {
       call[3], {.from_right = count < 0, .matches_max = all_if_zero(magnitude_of(count))});
   if (count < 0) std::ranges::reverse(places);
   call.show_count(places.size());
-  if (!places.empty() && !call.is_void()) list.remove(places);
+  if (places.empty() || call.is_void()) return;
+  list.remove(places);
+  call.notify(1);
 }
 
 void lpos(Call& call) {

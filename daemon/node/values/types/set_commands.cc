@@ -73,11 +73,15 @@ void answer_set(Call& call, const Elements& members) {
 }  // namespace
 
 void sadd(Call& call) {
-  call.show_count(Dictionary(call, 1, kSet).put(words_from(call, 2)));
+  const size_t added = Dictionary(call, 1, kSet).put(words_from(call, 2));
+  call.show_count(added);
+  if (added > 0) call.notify(1);
 }
 
 void srem(Call& call) {
-  call.show_count(Dictionary(call, 1, kSet).remove(words_from(call, 2)));
+  const size_t removed = Dictionary(call, 1, kSet).remove(words_from(call, 2));
+  call.show_count(removed);
+  if (removed > 0) call.notify(1);
 }
 
 void scard(Call& call) {
@@ -119,8 +123,8 @@ void spop(Call& call) {
     taken.empty() ? call.reply.null() : call.show(taken.front());
   }
   if (taken.empty()) return;
-  if (taken.size() == set.size()) return call.put(1, {});
-  set.remove(std::move(taken));
+  taken.size() == set.size() ? call.put(1, {}) : void(set.remove(std::move(taken)));
+  call.notify(1);
 }
 
 void smove(Call& call) {
@@ -132,9 +136,11 @@ void smove(Call& call) {
   if (!is_there || call[1] == call[2]) return;
   Key& joined = call.key(2);
   const Key before = joined;
-  target.put({call[3]});
+  const size_t added = target.put({call[3]});
   source.remove({call[3]});
   if (call.is_void()) joined = before;
+  call.notify(1, "srem");
+  if (added > 0) call.notify(2, "sadd");
 }
 
 void sscan(Call& call) {
@@ -161,6 +167,7 @@ void combine_sets(Call& call) {
   members.add(result);
   call.show_count(result.size());
   call.replace(1, kSet, std::move(members));
+  call.notify_stored(1);
 }
 
 void sintercard(Call& call) {

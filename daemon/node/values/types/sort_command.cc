@@ -83,6 +83,7 @@ std::optional<std::string_view> look_up_pattern(Call& call, std::string_view pat
   std::string unused;
   Call inner(words, call.caller(), call.keyspace, unused);
   const AtomicState& state = inner.key(0).state;
+  if (!state.value && call.notifies()) call.keyspace.notified.add(inner.key(0).name, "keymiss");
   const bool has_field = arrow < pattern.size();
   if (!state.value || state.type != (has_field ? ValueType::kHash : ValueType::kString))
     return std::nullopt;
@@ -165,7 +166,9 @@ void sort(Call& call) {
     }
     if (call.reply_bytes() > call.keyspace.room) call.fail(kTooMuch);
   }
-  if (stores) call.replace(options.destination, ValueType::kList, std::move(stored));
+  if (!stores) return;
+  call.replace(options.destination, ValueType::kList, std::move(stored));
+  call.notify_stored(options.destination, "sortstore");
 }
 
 }  // namespace torc::node::commands

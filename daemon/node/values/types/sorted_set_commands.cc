@@ -14,7 +14,8 @@ namespace {
 
 // The outermost members of a sorted set.
 struct Outermost {
-  Outermost(Call& call, size_t key, bool highest, size_t wanted) : set(call, key) {
+  Outermost(Call& call, size_t key, bool highest, size_t wanted)
+      : set(call, key), word(key), event(highest ? "zpopmax" : "zpopmin") {
     const size_t count = std::min(wanted, set.size());
     range = highest ? Range{set.size() - count, set.size()} : Range{0, count};
     set.expect_reply(range);
@@ -22,7 +23,14 @@ struct Outermost {
     if (highest) std::ranges::reverse(members);
   }
 
+  void remove(Call& call) {
+    set.remove(range);
+    if (range.size() > 0) call.notify(word, event);
+  }
+
   SortedSet set;
+  size_t word;
+  const char* event;
   Range range;
   Members members;  // from the outside in
 };
@@ -207,7 +215,9 @@ void add_members(Call& call, const AddOptions& options, std::span<const ScoredMe
     call.show_count(options.counts_changes ? added + changed : added);
   }
   std::erase_if(changes, [](const SortedSet::Change& one) { return one.before == one.after; });
-  if (added + changed > 0) set.change(changes);
+  if (added + changed == 0) return;
+  set.change(changes);
+  call.notify(1, options.increments ? "zincr" : "zadd");
 }
 
 void zrem(Call& call) {
@@ -221,7 +231,9 @@ void zrem(Call& call) {
       changes.push_back({name, score, {}});
   }
   call.show_count(changes.size());
-  if (!changes.empty()) set.change(changes);
+  if (changes.empty()) return;
+  set.change(changes);
+  call.notify(1);
 }
 
 void zcard(Call& call) {
@@ -261,7 +273,7 @@ void zpop(Call& call) {
     call.show(taken.members.front().name);
     call.show(taken.members.front().score);
   }
-  taken.set.remove(taken.range);
+  taken.remove(call);
 }
 
 void pop_first_sorted_set(Call& call) {
@@ -274,7 +286,7 @@ void pop_first_sorted_set(Call& call) {
     call.show(member.name);
     call.show(member.score);
   }
-  taken.set.remove(taken.range);
+  taken.remove(call);
 }
 
 void zmpop(Call& call) {
@@ -290,7 +302,7 @@ void zmpop(Call& call) {
     call.show(member.name);
     call.show(member.score);
   }
-  taken.set.remove(taken.range);
+  taken.remove(call);
 }
 
 void zrandmember(Call& call) {
@@ -318,6 +330,7 @@ void combine_sorted_sets(Call& call) {
   if (!combination.stores()) return answer_members(call, members, combination.with_scores);
   call.show_count(members.size());
   call.replace(1, kSortedSet, encoded(members));
+  call.notify_stored(1);
 }
 
 }  // namespace torc::node::commands

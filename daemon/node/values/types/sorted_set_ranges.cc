@@ -121,6 +121,7 @@ void zremrange(Call& call) {
   Selection selection(call, 1, range_named(call[0]));
   call.show_count(selection.range.size());
   selection.set.remove(selection.range);
+  if (selection.range.size() > 0) call.notify(1);
 }
 
 void zrange(Call& call) {
@@ -139,7 +140,8 @@ void zrange(Call& call) {
     CollectionWriter stored;
     selection.set.for_each(chosen, [&](const ScoredMember& m) { stored.add(m.score, m.name); });
     call.show_count(count);
-    return call.replace(1, kSortedSet, std::move(stored));
+    call.replace(1, kSortedSet, std::move(stored));
+    return call.notify_stored(1);
   }
   selection.set.expect_reply(chosen);
   begin_pairs(call, count, options.with_scores);

@@ -226,8 +226,12 @@ std::optional<int64_t> Stream::lag_of(const StreamGroup& group) {
 
 // ---- Consumers
 
+bool Stream::has_consumer(std::string_view group, std::string_view name) {
+  return get(stream_keys::consumers(group).append(name)).has_value();
+}
+
 bool Stream::add_consumer(std::string_view group, std::string_view name) {
-  if (get(stream_keys::consumers(group).append(name))) return false;
+  if (has_consumer(group, name)) return false;
   touch_consumer(group, name);
   return true;
 }

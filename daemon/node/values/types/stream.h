@@ -78,6 +78,7 @@ class Stream : private StoredCollection {
   std::vector<std::pair<std::string_view, uint64_t>> consumers(std::string_view group);
   // Whether it is new.
   bool add_consumer(std::string_view group, std::string_view name);
+  bool has_consumer(std::string_view group, std::string_view name);
   // Creates it if need be.
   void touch_consumer(std::string_view group, std::string_view name);
   void set_consumer(std::string_view group, std::string_view name, uint64_t seen_ms);

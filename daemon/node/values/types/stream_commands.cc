@@ -133,6 +133,8 @@ void xadd(Call& call) {
   ++stream.head.entries_added;
   stream.offer(1);
   stream.store();
+  call.notify(1);
+  if (surplus > 0) call.notify(1, "xtrim");
 }
 
 void xtrim(Call& call) {
@@ -144,6 +146,7 @@ void xtrim(Call& call) {
   if (surplus == 0) return;
   stream.drop_oldest(surplus);
   stream.store();
+  call.notify(1);
 }
 
 void xdel(Call& call) {
@@ -158,6 +161,7 @@ void xdel(Call& call) {
   }
   call.show_count(count);
   stream.store();
+  if (count > 0) call.notify(1);
 }
 
 void xlen(Call& call) {
@@ -212,6 +216,7 @@ void xsetid(Call& call) {
   if (deleted != StreamId()) head.max_deleted_id = deleted;
   call.reply.simple("OK");
   stream.store();
+  call.notify(1);
 }
 
 }  // namespace torc::node::commands

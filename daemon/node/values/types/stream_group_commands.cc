@@ -202,19 +202,23 @@ void xgroup(Call& call) {
   }
   const bool exists = stream.find_group(call[3]).has_value();
   if (!exists && !call.is(1, "CREATE") && !call.is(1, "DESTROY")) return fail_no_group(call);
+  bool notifies = true;
   if (call.is(1, "DESTROY")) {
     call.show_count(exists ? 1 : 0);
     if (!exists) return;
     stream.destroy_group(call[3]);
     stream.offer(1);  // its blocked readers get an error
   } else if (call.is(1, "CREATECONSUMER")) {
-    call.show_count(stream.add_consumer(call[3], call[4]) ? 1 : 0);
+    notifies = stream.add_consumer(call[3], call[4]);
+    call.show_count(notifies ? 1 : 0);
   } else if (call.is(1, "DELCONSUMER")) {
+    notifies = call.notifies() && stream.has_consumer(call[3], call[4]);
     call.show_count(stream.erase_consumer(call[3], call[4]));
   } else {
     position_group(call, stream, options, exists);
   }
   stream.store();
+  if (notifies && call.notifies()) call.notify(2, "xgroup-" + lower_case(call[1]));
 }
 
 void xack(Call& call) {
@@ -243,7 +247,7 @@ void xclaim(Call& call) {
   while (end < call.size() && parse_stream_id(call[end])) ++end;
   read_claim_options(call, end, claim, group);
   stream.set_group(call[2], group);
-  stream.add_consumer(call[2], call[3]);
+  if (stream.add_consumer(call[2], call[3])) call.notify(1, "xgroup-createconsumer");
   // No entry has this id, so a Redis ignores the command. Copies of a stream set with it when a
   // consumer was last seen, for which Redis has no command.
   if (end == kFirstId + 1 && call[kFirstId] == "0-0")
@@ -273,7 +277,7 @@ void xautoclaim(Call& call) {
   required_group(call, stream);
   if (call.failed()) return;
 
-  stream.add_consumer(call[2], call[3]);
+  if (stream.add_consumer(call[2], call[3])) call.notify(1, "xgroup-createconsumer");
   const Stream::Holder group{call[2]};
   const size_t looks = kLooksPerClaim * count;
   const auto pending =

@@ -68,11 +68,11 @@ class StreamRead {
     Stream stream(call_, key);
     if (options_.group == 0) {
       show_first(key, stream, stream.places_behind(id));
-    } else if (id == StreamId::highest()) {
-      deliver_new(key, stream);
-    } else {
-      deliver_pending(key, stream, id);
+      return;
     }
+    const bool is_new = call_.notifies() && !stream.has_consumer(group(), consumer());
+    id == StreamId::highest() ? deliver_new(key, stream) : deliver_pending(key, stream, id);
+    if (is_new) call_.notify(key, "xgroup-createconsumer");
   }
 
   void begin_stream(size_t key) {

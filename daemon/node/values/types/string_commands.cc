@@ -43,6 +43,12 @@ bool has_string(Call& call, std::string_view expected) {
   return call.value(1, kString) == expected && call.exists(1);
 }
 
+// After its expiry is set, which may have ended it at once.
+void notify_set(Call& call, Key& key, const SetOptions& options) {
+  call.notify(key, key.state.value ? "set" : "expired");
+  if (!options.expiry.is_never()) call.notify(key, "expire");
+}
+
 // Whether its condition held.
 bool set_string(Call& call, const SetOptions& options) {
   using enum SetOptions::Condition;
@@ -55,6 +61,7 @@ bool set_string(Call& call, const SetOptions& options) {
   if (call.failed()) return false;
   call.put(key, {std::string(options.value), key.state.expires_at_ms});
   if (!options.keeps_expiry) set_expiry(key, options.expiry, call.keyspace);
+  notify_set(call, key, options);
   return true;
 }
 
@@ -69,7 +76,10 @@ bool set_pairs(Call& call, Range pairs, const SetOptions& options) {
   for (size_t i = pairs.begin; i < pairs.end && !call.failed(); i += 2) {
     Key& key = call.key(i);
     call.put(key, {std::string(call[i + 1]), key.state.expires_at_ms});
+    call.notify(key, "set");
+    if (!options.expiry.is_never()) call.notify(key, "expire");
     if (!options.keeps_expiry) set_expiry(key, options.expiry, call.keyspace);
+    if (!key.state.value) call.notify(key, "expired");
   }
   return true;
 }
@@ -142,12 +152,15 @@ void getset(Call& call) {
 void getdel(Call& call) {
   answer_former(call);
   call.put(1, {});
+  call.notify(1, "del");
 }
 
 void delifeq(Call& call) {
   const bool is_equal = has_string(call, call[2]);
   call.reply.integer(is_equal ? 1 : 0);
-  if (is_equal) call.put(1, {});
+  if (!is_equal) return;
+  call.put(1, {});
+  call.notify(1, "del");
 }
 
 void getex(Call& call) {
@@ -155,7 +168,7 @@ void getex(Call& call) {
   answer_former(call);
   Key& key = call.key(1);
   if (call.size() == 2 || !key.state.value) return;
-  if (!expiry.is_never() || key.state.expires_at_ms != 0) set_expiry(key, expiry, call.keyspace);
+  if (!expiry.is_never() || key.state.expires_at_ms != 0) change_expiry(call, key, expiry);
 }
 
 void incr(Call& call) {
@@ -168,6 +181,7 @@ void incr(Call& call) {
   if (call.failed()) return;
   call.reply.integer(sum);
   string_to_write(call, 0) = std::to_string(sum);
+  call.notify(1, "incrby");
 }
 
 void incrbyfloat(Call& call) {
@@ -181,6 +195,7 @@ void incrbyfloat(Call& call) {
   if (call.failed()) return;
   const size_t bytes = call[2].size() + sum->size();
   string_to_write(call, bytes) = *std::move(sum);
+  call.notify(1);
 }
 
 void append(Call& call) {
@@ -189,6 +204,7 @@ void append(Call& call) {
   if (call.failed()) return;
   call.show_count(bytes);
   string_to_write(call, call[2].size()) += call[2];
+  call.notify(1);
 }
 
 void setrange(Call& call) {
@@ -208,6 +224,7 @@ void setrange(Call& call) {
   std::string& value = string_to_write(call, end + part.size());
   value.resize(after);
   value.replace(offset, part.size(), part);
+  call.notify(1);
 }
 
 }  // namespace torc::node::commands

@@ -142,4 +142,9 @@ size_t setrange_offset(Call& call) {
   return call.failed() ? 0 : static_cast<size_t>(offset);
 }
 
+void change_expiry(Call& call, Key& key, const Expiry& expiry) {
+  set_expiry(key, expiry, call.keyspace);
+  call.notify(key, expiry.is_never() ? "persist" : key.state.value ? "expire" : "expired");
+}
+
 }  // namespace torc::node::commands

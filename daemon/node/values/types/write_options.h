@@ -38,4 +38,7 @@ Expiry getex_expiry(Call& call);           // GETEX with options
 int64_t increment_of(Call& call);          // INCR DECR INCRBY DECRBY
 size_t setrange_offset(Call& call);        // SETRANGE
 
+// Of EXPIRE and its kin: set_expiry(), with its event.
+void change_expiry(Call& call, Key& key, const Expiry& expiry);
+
 }  // namespace torc::node::commands
