@@ -18,6 +18,7 @@ void hset(Call& call) {
   if (call.is(0, "HSETNX") && hash.find(call[2])) return call.reply.integer(0);
   const size_t added = hash.put(words_from(call, 2));
   call.is(0, "HMSET") ? call.reply.simple("OK") : call.show_count(added);
+  call.notify(1, "hset");
 }
 
 void hget(Call& call) {
@@ -42,7 +43,9 @@ void hgetall(Call& call) {
 }
 
 void hdel(Call& call) {
-  call.show_count(Dictionary(call, 1, kHash).remove(words_from(call, 2)));
+  const size_t removed = Dictionary(call, 1, kHash).remove(words_from(call, 2));
+  call.show_count(removed);
+  if (removed > 0) call.notify(1);
 }
 
 void hexists(Call& call) {
@@ -67,6 +70,7 @@ void hincrby(Call& call) {
   if (__builtin_add_overflow(*before, number, &sum)) return call.fail(kOverflow);
   call.reply.integer(sum);
   hash.put({call[2], std::to_string(sum)});
+  call.notify(1);
 }
 
 void hincrbyfloat(Call& call) {
@@ -81,6 +85,7 @@ void hincrbyfloat(Call& call) {
   if (!text) return call.fail(kNoFiniteSum);
   call.show(*text);
   hash.put({call[2], *text});
+  call.notify(1);
 }
 
 void hrandfield(Call& call) {
