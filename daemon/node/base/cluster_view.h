@@ -77,6 +77,8 @@ class ClusterView {
   uint64_t last_flush_of(std::string_view key) const {
     return last_flush_ == 0 || storage::is_internal(key) ? 0 : flushes_[storage::database_of(key)];
   }
+  // notify-keyspace-events, as in values/key_events.h.
+  uint32_t event_classes() const { return topology_->body().event_classes(); }
   // The last epoch that was no flush.
   uint64_t layout_epoch() const { return epoch() - topology_->body().flush_epochs(); }
 

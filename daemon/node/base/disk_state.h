@@ -45,6 +45,9 @@ class DiskState {
   uint64_t kept_hlc = 0;
   // The store hides what this flush and the earlier ones have deleted. Set by the Flusher.
   uint64_t last_flush = 0;
+  // A value that has expired later may yet have to be notified, and is not purged. Set by the
+  // Reaper.
+  uint64_t reaped_until_ms = UINT64_MAX;
   // It refuses new values. Set by the Replica.
   bool is_disk_low = false;
   // As the shell has told. Set by the Node; the parts that write count what they take of the space.

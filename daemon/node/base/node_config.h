@@ -28,6 +28,8 @@ struct RepairConfig {
   Duration purge_hold = std::chrono::hours(3);
   // A partition that nobody writes is read again after so long, so that damage is found.
   Duration scrub_interval = std::chrono::days(7);
+  // Of the nearest expiries, while they are notified. Beyond it, partitions are read more often.
+  size_t expiry_queue_bytes = 32 << 20;
 };
 
 // A newcomer asks one member after the other to admit it.

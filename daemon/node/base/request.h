@@ -88,6 +88,7 @@ struct GetRequest {
   size_t bytes_max = 0;   // if the record has more, the answer is a LargeReply; 0: any
   uint32_t commands = 1;  // of clients, that it stands for
   Chain chain{};
+  bool is_watch = false;  // no miss is notified
 };
 
 struct PutRequest {
@@ -109,10 +110,12 @@ struct PutRequest {
   Chain chain{};
 
   bool only_sets() const { return !tombstone && !written_at_ms && !kept_under; }
-  // Whether `later`, if both wait at once, may stand for this write: it fails for the same reasons.
+  // Whether `later`, if both wait at once, may stand for this write: it fails for the same reasons,
+  // and has the same events.
   bool collapses_into(const PutRequest& later) const {
     return key == later.key && only_sets() && later.only_sets() && level == later.level &&
-           expires_in_ms.has_value() == later.expires_in_ms.has_value();
+           expires_in_ms.has_value() == later.expires_in_ms.has_value() &&
+           expires_at_ms.has_value() == later.expires_at_ms.has_value();
   }
 };
 
@@ -230,6 +233,13 @@ struct FlushRequest {
   std::optional<Database> database{};  // none: all
 };
 
+// notify-keyspace-events. CONFIG SET is answered by a PutReply, and CONFIG GET by a TextReply in
+// RESP.
+struct NotificationsRequest {
+  std::optional<uint32_t> classes{};  // to be set, as in values/key_events.h
+  std::string answer{};               // of CONFIG GET: all before their letters
+};
+
 // The patterns of the keys that a client may see; null: all.
 using VisibleKeys = std::shared_ptr<const std::vector<Glob>>;
 
@@ -260,8 +270,9 @@ struct HotKeysRequest {
   VisibleKeys visible{};
 };
 
-// What a client can subscribe to; and kKey, which only a daemon does (blocking/wakeups.h).
-enum class TopicKind : uint8_t { kChannel, kPattern, kShardChannel, kKey };
+// What a client can subscribe to; and what only a daemon does: a key (blocking/wakeups.h), and all
+// keyspace notifications.
+enum class TopicKind : uint8_t { kChannel, kPattern, kShardChannel, kKey, kKeyEvents };
 
 // Each daemon tells its own clients there what it learns of the members.
 constexpr std::string_view kMembersChannel = "__torc__:members";
@@ -452,9 +463,9 @@ using Request =
                  OwnersRequest, RingRequest, SizeRequest, StatusRequest, InfoRequest, TimeRequest,
                  PlanRequest, CommitRequest, AbortRequest, MigrationRequest, RepairRequest,
                  AcceptLossRequest, BackupRequest, AutopilotRequest, HotKeysRequest,
-                 TransactionRequest, ScriptRequest, FlushRequest, PublishRequest, SubscribeRequest,
-                 TopicsRequest, ClientsRequest, TagRequest, BlockingRequest, UnblockRequest,
-                 SentinelRequest, DurabilityRequest>;
+                 TransactionRequest, ScriptRequest, FlushRequest, NotificationsRequest,
+                 PublishRequest, SubscribeRequest, TopicsRequest, ClientsRequest, TagRequest,
+                 BlockingRequest, UnblockRequest, SentinelRequest, DurabilityRequest>;
 
 template <typename... Kinds>
 bool is_one_of(const Request& request) {

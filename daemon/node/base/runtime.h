@@ -106,6 +106,7 @@ class Runtime {
 
   Outcomes outcomes{};                 // since FlapWatch last took them
   std::vector<pb::Supply> supplies{};  // of answered writes, until the Wakeups take them
+  std::vector<std::shared_ptr<const pb::KeyEvents>> key_events{};  // likewise, for the Notifier
   InnerRequests inner{deadlines};
   // Hands a reply to whoever has asked: a client, or a part of this Node.
   void reply(RequestId id, Reply&& reply) {

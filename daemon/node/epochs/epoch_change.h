@@ -83,6 +83,7 @@ struct EpochChange {
     uint64_t epoch = 0;      // it is refused in any other
     uint32_t databases = 0;  // a bit for each
     uint64_t id = 0;
+    std::optional<uint32_t> event_classes{};  // as in ClusterView; none: they stay
   };
   std::optional<Flush> flush{};
 };

@@ -18,6 +18,12 @@ void Flusher::on_request(RequestId id, const FlushRequest& request, bool needs_a
   if (flush_.clients.empty()) begin();
 }
 
+void Flusher::set_event_classes(RequestId id, uint32_t classes) {
+  next_.clients.push_back(id);
+  next_.event_classes = classes;
+  if (flush_.clients.empty()) begin();
+}
+
 void Flusher::begin() {
   flush_ = std::exchange(next_, {});
   flush_.id = runtime_.env.random();
@@ -30,17 +36,19 @@ void Flusher::advance() {
   timer_ = runtime_.deadlines.set(runtime_.now.at + kRepeatAfter, *this, 0);
   const auto& decided = cluster_.view->topology().body().flush_ids();
   if (flush_.epoch == 0 && std::ranges::count(decided, flush_.id) != 0) {
-    flush_.epoch = cluster_.view->last_flush();
+    flush_.epoch = flush_.event_classes ? cluster_.view->epoch() : cluster_.view->last_flush();
     flush_.decided_at = runtime_.now.at;
   }
   if (flush_.epoch != 0 && is_held_enough()) return end(PutReply{});
+  const std::string what = flush_.databases != 0 ? "flush" : "setting";
   const Duration spent = runtime_.now.at - flush_.began;
   if (flush_.ordered_in == 0 && spent >= kPatience) {
     return end(ErrorReply{ErrorReply::kUnavailable,
                           cluster_.is_forked
                               ? kForkedWords
-                              : "nothing has happened: a flush needs a majority of the members, "
-                                "and of the owners of each partition (see torc status)"});
+                              : "nothing has happened: a " + what +
+                                    " needs a majority of the members, "
+                                    "and of the owners of each partition (see torc status)"});
   }
   const bool may_be_forgotten =
       flush_.epoch == 0 && flush_.ordered_in != 0 &&
@@ -48,8 +56,8 @@ void Flusher::advance() {
   if (spent >= request_timeout(*cluster_.view) || may_be_forgotten) {
     return end(ErrorReply{
         ErrorReply::kTimeout,
-        flush_.epoch != 0 ? "the flush is agreed, but too few owners are known to have it"
-                          : "outcome unknown: no majority is known to have agreed to the flush"});
+        flush_.epoch != 0 ? "the " + what + " is agreed, but too few owners are known to have it"
+                          : "outcome unknown: no majority is known to have agreed to the " + what});
   }
   flush_.epoch != 0 ? send(flush_.epoch) : order();
 }
@@ -66,11 +74,11 @@ void Flusher::order() {
   std::erase_if(proposers, std::not_fn(lives));
   // All daemons begin with the same one, so that proposers do not outbid each other.
   const auto turn = static_cast<size_t>((runtime_.now.at - flush_.began) / kPatience);
-  send(view.epoch(), flush_.databases, proposers[turn % proposers.size()]);
+  send(view.epoch(), proposers[turn % proposers.size()]);
   flush_.ordered_in = view.epoch();
 }
 
-void Flusher::send(uint64_t epoch, uint32_t databases, NodeId proposer) {
+void Flusher::send(uint64_t epoch, NodeId proposer) {
   const Duration left = flush_.began + request_timeout(*cluster_.view) - runtime_.now.at;
   for (const pb::TopologyMember& named : cluster_.view->topology().body().members()) {
     const NodeId member{named.id()};
@@ -78,7 +86,8 @@ void Flusher::send(uint64_t epoch, uint32_t databases, NodeId proposer) {
     pb::Envelope message;
     pb::FlushOrder& order = *message.mutable_flush_order();
     order.set_epoch(epoch);
-    order.set_databases(databases);
+    if (proposer) order.set_databases(flush_.databases);
+    if (proposer && flush_.event_classes) order.set_event_classes(*flush_.event_classes);
     order.set_id(flush_.id);
     order.set_proposer(proposer.value);
     order.set_patience_ms(static_cast<uint32_t>(left / std::chrono::milliseconds(1)));
@@ -126,24 +135,28 @@ void Flusher::on_order(const pb::Envelope& message) {
   if (cluster_.named_in_topology(from) == nullptr) return;
   const uint64_t epoch = cluster_.view->epoch();
   if (order.epoch() > epoch) topology_.behind(cluster_.address_of(from), order.epoch());
-  if (order.databases() == 0) {
+  if (order.databases() == 0 && !order.has_event_classes()) {
     askers_[from] = order.epoch();
     return answer_askers();
   }
-  cluster_.flush_expected_until = runtime_.now.at + kPatience;
+  if (order.databases() != 0) cluster_.flush_expected_until = runtime_.now.at + kPatience;
   if (order.proposer() != cluster_.self.value) return;
   if (order.epoch() < epoch && from != cluster_.self) topology_.tell(cluster_.address_of(from));
   if (order.epoch() != epoch || !proposed_.insert(order.id()).second) return;
-  propose_({.change = {.flush = EpochChange::Flush{epoch, order.databases(), order.id()}},
-            .patience = std::chrono::milliseconds(order.patience_ms())});
+  EpochChange::Flush flush{epoch, order.databases(), order.id()};
+  if (order.has_event_classes()) flush.event_classes = order.event_classes();
+  propose_(
+      {.change = {.flush = flush}, .patience = std::chrono::milliseconds(order.patience_ms())});
 }
 
 void Flusher::answer_askers() {
-  std::erase_if(askers_, [this](const auto& asker) {
+  const ClusterView& view = *cluster_.view;
+  const uint64_t held = disk_.last_flush == view.last_flush() ? view.epoch() : disk_.last_flush;
+  std::erase_if(askers_, [&](const auto& asker) {
     const auto& [member, epoch] = asker;
-    if (epoch > disk_.last_flush) return false;
+    if (epoch > held) return false;
     pb::Envelope message;
-    message.mutable_flush_reply()->set_last_flush(disk_.last_flush);
+    message.mutable_flush_reply()->set_last_flush(held);
     runtime_.send_to(member, cluster_.address_of(member), Channel::kStream, message);
     return true;
   });
@@ -157,6 +170,7 @@ void Flusher::on_view_changed() {
   std::erase_if(askers_, [&](const auto& asker) { return !view.topology().find(asker.first); });
   if (std::exchange(marking_, view.last_flush()) != view.last_flush())
     runtime_.submit(*this, marking_, storage::MarkFlushes{view.flushes(), disk_.is_disk_low});
+  answer_askers();
   if (!flush_.clients.empty()) advance();
 }
 

@@ -1,11 +1,12 @@
 // Flusher: FLUSHDB and FLUSHALL. A flush is an epoch that hides all older records of its databases
 // (README.md). This has it proposed, answers once enough owners refuse earlier epochs, and tells
 // this daemon's store of every flush. One runs at a time; clients that ask meanwhile share the
-// next. Driven by its Node.
+// next. Such an epoch also sets notify-keyspace-events. Driven by its Node.
 #pragma once
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -29,6 +30,7 @@ class Flusher final : public Part {
 
   // `needs_all`: its level is above a majority.
   void on_request(RequestId id, const FlushRequest& request, bool needs_all);
+  void set_event_classes(RequestId id, uint32_t classes);
   void on_order(const pb::Envelope& message);
   void on_reply(const pb::Envelope& message);
   void on_view_changed();
@@ -41,6 +43,7 @@ class Flusher final : public Part {
   struct Flush {
     std::vector<RequestId> clients{};
     uint32_t databases = 0;  // a bit for each
+    std::optional<uint32_t> event_classes{};
     bool needs_all = false;
     uint64_t id = 0;
     Instant began{};
@@ -54,7 +57,7 @@ class Flusher final : public Part {
   void advance();
   void order();
   // To the members that are not known to hold its epoch.
-  void send(uint64_t epoch, uint32_t databases = 0, NodeId proposer = {});
+  void send(uint64_t epoch, NodeId proposer = {});
   bool is_held_enough() const;
   void end(const Reply& reply);
   void answer_askers();

@@ -236,6 +236,7 @@ SealedTopology flush_databases(const ClusterView& view, const EpochChange::Flush
   for (storage::Database database = 0; database < storage::kDatabases; ++database)
     body.add_flushes((flush.databases >> database & 1) != 0 ? body.epoch()
                                                             : view.flushes()[database]);
+  if (flush.event_classes) body.set_event_classes(*flush.event_classes);
   auto& ids = *body.mutable_flush_ids();
   if (ids.size() >= EpochChange::Flush::kIdsMax) ids.erase(ids.begin());
   ids.Add(flush.id);

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/node/values/key_events.h"
 #include "daemon/node/values/reply.h"
 
 namespace torc::node {
@@ -17,6 +18,20 @@ std::shared_ptr<const pb::Publication> publication_on(std::string_view channel,
   publication->set_channel(std::string(channel));
   publication->set_payload(std::move(payload));
   return publication;
+}
+
+// By the part of it that has no wildcard.
+bool may_match_key_events(std::string_view topic) {
+  std::string_view name = topic.substr(1);
+  const size_t wildcard = is_topic_of(TopicKind::kPattern, topic) ? name.find_first_of("*?[\\")
+                                                                  : std::string_view::npos;
+  name = name.substr(0, wildcard);
+  const auto matches = [&](std::string_view prefix) {
+    return name.starts_with(prefix) ||
+           (wildcard != std::string_view::npos && prefix.starts_with(name));
+  };
+  return !is_topic_of(TopicKind::kShardChannel, topic) &&
+         (matches(kKeyspacePrefix) || matches(kKeyeventPrefix));
 }
 
 }  // namespace
@@ -73,11 +88,12 @@ void Broker::warn_of_key_events(const SubscribeRequest& request) {
     return name.starts_with("__keyevent") || name.starts_with("__keyspace") ||
            name.starts_with("__key*");
   };
+  if (in_effect(cluster_.view->event_classes()) != 0) return;
   if (has_warned_of_key_events_ || std::ranges::none_of(request.names, is_for_key_events)) return;
   has_warned_of_key_events_ = true;
   runtime_.env.log(LogLevel::kWarning,
                    "a client has subscribed to keyspace notifications (__keyevent@0__, "
-                   "__keyspace@0__), but torc sends no such events");
+                   "__keyspace@0__), but they are off: see CONFIG SET notify-keyspace-events");
 }
 
 void Broker::add(uint32_t connection, const std::string& topic) {
@@ -88,6 +104,10 @@ void Broker::add(uint32_t connection, const std::string& topic) {
   bytes_ += cost_of(topic);
   listeners_[topic].insert(connection);
   interests_.set(topic, interests_.own().count(topic) + 1);
+  if (may_match_key_events(topic) && key_event_listeners_++ == 0) {
+    interests_.set(topic_of(TopicKind::kKeyEvents, {}), 1);
+    key_events_wanted_at_ = interests_.version();
+  }
 }
 
 void Broker::remove(uint32_t connection, const std::string& topic) {
@@ -99,6 +119,8 @@ void Broker::remove(uint32_t connection, const std::string& topic) {
   listeners->second.erase(connection);
   if (listeners->second.empty()) listeners_.erase(listeners);
   interests_.set(topic, interests_.own().count(topic) - 1);
+  if (may_match_key_events(topic) && --key_event_listeners_ == 0)
+    interests_.set(topic_of(TopicKind::kKeyEvents, {}), 0);
 }
 
 void Broker::confirm(uint32_t connection, const SubscribeRequest& request, const std::string* name,
@@ -208,6 +230,8 @@ void Broker::on_message(pb::Envelope& message) {
   for (pb::Publication& publication : *message.mutable_publications()->mutable_publications()) {
     if (publication.supply() != 0) {
       wakeups_.push_back(std::move(publication));
+    } else if (publication.has_key_events()) {
+      key_events.push_back(std::move(*publication.mutable_payload()));
     } else {
       deliver(std::make_shared<const pb::Publication>(std::move(publication)));
     }

@@ -52,6 +52,16 @@ class Broker {
   Outboxes& outboxes() { return outboxes_; }
   std::vector<pb::Publication> take_wakeups() { return std::exchange(wakeups_, {}); }
 
+  // So do keyspace notifications.
+  std::vector<std::string> key_events;  // that have come, until the Notifier takes them
+  // A subscription here could match one.
+  bool wants_key_events() const { return key_event_listeners_ > 0; }
+  bool is_known_to_want_key_events() const {
+    return wants_key_events() && interests_.is_spread(key_events_wanted_at_);
+  }
+  // To the subscribers at this daemon; returns their number.
+  int64_t deliver(const std::shared_ptr<const pb::Publication>& publication);
+
  private:
   struct Subscribing {
     RequestId id;
@@ -73,7 +83,6 @@ class Broker {
   // One line of the answer to SUBSCRIBE and its kin.
   void confirm(uint32_t connection, const SubscribeRequest& request, const std::string* name,
                std::string& out);
-  int64_t deliver(const std::shared_ptr<const pb::Publication>& publication);
   // Calls `visit` with the Topics of each living member, as far as they are known.
   template <typename Visit>
   void visit_topics(Visit visit) const;
@@ -90,6 +99,8 @@ class Broker {
   std::map<uint32_t, Subscriber> subscribers_;           // by connection
   std::map<std::string, std::set<uint32_t>> listeners_;  // by topic
   size_t bytes_ = 0;
+  uint32_t key_event_listeners_ = 0;
+  uint64_t key_events_wanted_at_ = 0;  // a version of the Interests
   bool has_warned_of_key_events_ = false;
   std::deque<Subscribing> subscribing_;
   std::deque<std::pair<RequestId, int64_t>> publishing_;  // with their receivers
