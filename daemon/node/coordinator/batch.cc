@@ -65,6 +65,7 @@ void Batch::set_terms() {
                    .is_ordered = past.hold != 0,
                    .tries = past.tries,
                    .connection = connection_of(first.id)};
+  run_.notified.classes = in_effect(context_.cluster.view->event_classes());
   if (is_transaction_) add_keys_of_transactions();
   if (commands.empty()) return;  // they were too many
   if (!is_transaction_) {
@@ -76,7 +77,10 @@ void Batch::set_terms() {
     if (command.row == rows_.size()) add_key(command.key());
     Row& row = rows_[command.row];
     // A blind write needs no record, and any other SET or DEL only its head.
-    const bool is_blind = command.is_blind() && (past.sent.empty() || mode == Mode::kWeak);
+    // Its notifications need that, too.
+    const bool is_blind =
+        command.is_blind() &&
+        ((past.sent.empty() && run_.notified.classes == 0) || mode == Mode::kWeak);
     row.wanted = std::max(row.wanted, is_blind || mode == Mode::kWeak ? Wanted::kIfTyped
                                       : command.as<PutRequest>() != nullptr || look() != nullptr
                                           ? Wanted::kHead
@@ -325,9 +329,9 @@ Task<> Batch::store() {
     // A command that has joined after the ask may have come after the flush.
     rounds_.store(row,
                   {.time = key.alive_until,
-                   .verb = mode == Mode::kWeak ? Verb::kWeak
-                           : key.has_effect    ? Verb::kStore
-                                               : Verb::kSettle,
+                   .verb = mode == Mode::kWeak                   ? Verb::kWeak
+                           : key.has_effect && !key.only_expires ? Verb::kStore
+                                                                 : Verb::kSettle,
                    .passes_flush = mode == Mode::kWrite && !commands.back().has_joined},
                   std::move(key.record));
   };
@@ -370,6 +374,9 @@ void Batch::on_stored(Row& row, News news) {
   }
   if (row.had_value && mode == Mode::kWeak)
     std::get<PutReply>(*run_.outcomes.front().reply).existed = true;
+  if (const auto& events = run_.outcomes.front().events;
+      mode == Mode::kWeak && events && !row.had_value && !first.is_blind() && !is_weak_update)
+    events->clear_events();  // it has deleted nothing
   if (is_weak_update && !row.round.majority().is_met_by(row.round.answered))
     context_.stand_ins.await_majority(row.id, row.round, kept_write());
   // Else each read would bring a large root until the next write.

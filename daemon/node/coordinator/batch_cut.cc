@@ -28,6 +28,7 @@ Command as_transaction(Command& command) {
 // ---- With an answer
 
 void Batch::answer(Command& command, Outcome&& outcome) {
+  if (outcome.events != nullptr) runtime_.key_events.push_back(std::move(outcome.events));
   if (command.is_answered) return;
   coordinator_.on_answered(command);
   if (outcome.needs_keys) return coordinator_.run(as_transaction(command));

@@ -137,8 +137,9 @@ inline ReturnedReply returned(Command& command) {
 
 // What has come of a command.
 struct Outcome {
-  std::optional<Reply> reply{};  // none: it goes back to whoever has sent it
-  bool needs_keys = false;       // or goes on as a transaction
+  std::optional<Reply> reply{};             // none: it goes back to whoever has sent it
+  bool needs_keys = false;                  // or goes on as a transaction
+  std::shared_ptr<pb::KeyEvents> events{};  // keyspace notifications, which leave with it
 
   bool is_large() const { return reply && std::holds_alternative<LargeReply>(*reply); }
   // It has not happened yet, and will later.

@@ -48,7 +48,13 @@ Keyspace run_steps(const pb::AtomicCommand& command, std::span<Key> keys, uint64
   keyspace.pages = &effort.pages;
   keyspace.limits = run.limits;
   keyspace.guess = effort.guess ? &effort.guess : nullptr;
+  keyspace.notified.classes = run.notified.classes;
   reply.outcome = apply(command, keyspace);
+  for (KeyEvent event : keyspace.notified.events) {
+    event.command = static_cast<uint32_t>(run.outcomes.size());
+    if (keyspace.lacking.empty() && run.notified.events.size() < EventList::kEventsMax)
+      run.notified.events.push_back(event);
+  }
   effort.work += keyspace.work;
   effort.answer_bytes += keyspace.answer_bytes();
   if ((keyspace.has_read_time && !knows_time) || (keyspace.has_begun_lifetime && !run.begin_ms))
@@ -102,7 +108,9 @@ Draft::Draft(KeyRun& key, Effort& effort, Run& run)
     if (key.is_agreed) causal.trim_log();
     set_causal(std::move(causal));
   }
+  const bool may_end = run.notifies_expiry && key.ballot && (!record_.tombstone || is_causal_);
   expire();
+  key.has_expired = may_end && record_.tombstone && !is_causal_;
   if (!storage::is_key(record_)) key.alive_until = 0;
   // An owner whose time is ahead has shed it, and another may yet have the bytes.
   if (record_.is_shed) run.need = Run::Need::kTime;
@@ -130,6 +138,7 @@ Outcome Draft::run(const Command& command) {
   if (is_causal_) {
     if (!command.is_unconditional() || command.is_blind()) return wrong_type(true);
     replace_siblings({});
+    notify("del");
     note_write(true, key_.ballot.hlc);
     return {PutReply{.existed = true, .version = key_.ballot}};
   }
@@ -143,6 +152,8 @@ bool Draft::is_behind() const {
 }
 
 void Draft::finish() {
+  key_.only_expires = key_.has_expired && !key_.has_effect;
+  key_.has_effect |= key_.has_expired;
   if (!key_.ballot || (!key_.has_effect && !must_store_)) return;
   need_value();
   if (run_.need != Run::Need::kNothing) return;
@@ -208,6 +219,9 @@ void Draft::intend(Key changed) {
   const std::string log_before = log_.encode(key_.ballot, false);
   RecordView before = record_;
   if (!kept.empty()) before.value = kept;
+  // After an abort, its end is still to be notified.
+  if (key_.has_expired && record_.causal.empty() && !key_.base.view().is_shed)
+    before = key_.base.view();
   const std::string causal_before(record_.causal);
   before.causal = causal_before;
   before.log = log_before;
@@ -326,6 +340,24 @@ void Draft::note_write(bool has_changed, uint64_t made) {
   if (has_changed) log_.changed = key_.ballot.hlc;
 }
 
+void Draft::notify(std::string_view event) {
+  if (run_.notified.classes != 0)
+    run_.notified.add(key_.name, event, static_cast<uint32_t>(run_.outcomes.size()));
+}
+
+void Draft::notify_put(const PutRequest& request, bool existed) {
+  if (request.kept_under) return;  // it may have been notified when it was made
+  if (record_.tombstone) {
+    if (existed) notify(request.tombstone ? "del" : "expired");
+    return;
+  }
+  if (!existed) notify("new");
+  for (uint32_t i = 0; i < request.commands; ++i) {
+    notify("set");
+    if (record_.expiry_ms != 0) notify("expire");
+  }
+}
+
 // All commands of a batch wait at the same time, so a read can count as the first, unless it
 // has a place in a pipeline, or is to tell what stays.
 Outcome Draft::get(const Command& command) {
@@ -380,6 +412,8 @@ Outcome Draft::put(const PutRequest& request) {
         ValueType::kString);
     expire();
   }
+  // A weak write has read nothing.
+  if (run_.notified.classes != 0) notify_put(request, reply.existed || run_.is_weak);
   return {reply};
 }
 
@@ -397,8 +431,13 @@ Outcome Draft::put(const CausalPutRequest& request) {
   if (run_.is_weak) causal = {.log = {.updates = *std::move(updates)}};
   if (written->has_added) record_.expiry_ms = 0;
   const std::string before(record_.causal);
+  const bool existed = is_causal_ || run_.is_weak;
   set_causal(std::move(causal));
   if (record_.causal != before) note_write(true, key_.ballot.hlc);
+  if (record_.causal != before && request.kept_flush == UINT64_MAX && (existed || is_causal_)) {
+    if (!existed) notify("new");
+    notify(is_causal_ ? "set" : "del");
+  }
   return {PutReply{.existed = written->has_replaced, .version = key_.ballot}};
 }
 

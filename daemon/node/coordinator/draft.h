@@ -69,6 +69,8 @@ class Draft {
   void raise_horizon();
   void need_time_for(uint64_t expiry_ms);
   void note_write(bool has_changed, uint64_t made);
+  void notify(std::string_view event);
+  void notify_put(const PutRequest& request, bool existed);
   // False: the run is void.
   bool write_pages();
   Outcome get(const Command& command);

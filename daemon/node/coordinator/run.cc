@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "daemon/node/coordinator/draft.h"
+#include "daemon/node/coordinator/notifications.h"
 #include "daemon/node/coordinator/run_transactions.h"
 
 namespace torc::node {
@@ -82,14 +83,22 @@ void Run::run(std::span<const Command> commands, PageSet& pages, bool may_take_l
   outcomes.clear();
   outcomes.reserve(commands.size());
   error.reset();
+  notified.events.clear();
+  // It takes an outcome to carry the event, and a place in the key's log to make it once.
+  notifies_expiry = (notified.classes & kExpiredEvents) != 0 && !commands.empty() &&
+                    commands.front().as<HealRequest>() == nullptr;
   const bool are_transactions = !commands.empty() && commands.front().transaction() != nullptr;
   if (are_transactions && !may_take_long && needs_thread(commands, *this)) {
     need = Need::kThread;
     return;
   }
   const auto is_get = [](const Command& command) { return command.as<GetRequest>() != nullptr; };
-  if (!are_transactions && !keys.front().ballot && std::ranges::all_of(commands, is_get))
-    return run_gets(commands, *this);
+  if (!are_transactions && !keys.front().ballot && std::ranges::all_of(commands, is_get)) {
+    run_gets(commands, *this);
+    if ((notified.classes & kMissEvents) != 0 && need == Need::kNothing)
+      attach_notifications(commands, *this);
+    return;
+  }
   Effort effort{pages, may_take_long};
   std::vector<Draft> drafts;
   drafts.reserve(keys.size());
@@ -98,6 +107,8 @@ void Run::run(std::span<const Command> commands, PageSet& pages, bool may_take_l
                    : run_on_single_keys(commands, drafts, effort, *this);
   // Only now, so that all commands have named the pages that they lack.
   if (pages.lacks() && need == Need::kNothing && !error) need = Need::kPages;
+  if (notified.classes != 0 && need == Need::kNothing && !error)
+    attach_notifications(commands, *this);
 }
 
 }  // namespace torc::node

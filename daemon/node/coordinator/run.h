@@ -16,6 +16,7 @@
 #include "daemon/node/coordinator/command.h"
 #include "daemon/node/coordinator/copies.h"
 #include "daemon/node/coordinator/page_set.h"
+#include "daemon/node/values/key_events.h"
 #include "daemon/node/values/keyspace.h"
 #include "storage/intent.h"
 
@@ -43,6 +44,8 @@ struct KeyRun {
   std::string record{};  // to be stored; empty: nothing is
   bool is_intent = false;
   bool has_effect = false;        // its commands must not run again once the record counts
+  bool has_expired = false;       // this run writes its end, and notifies that
+  bool only_expires = false;      // which is all its effect
   bool needs_checkpoint = false;  // the record
   bool lacks_value = false;       // the base is only a head
   uint64_t alive_until = 0;       // as in RequestHead
@@ -75,6 +78,7 @@ struct Run {
   storage::TreeLimits limits{};
   std::string decision{};           // of transactions: its key
   bool may_commit_at_once = false;  // by their level
+  EventList notified{};             // its classes are given
   // Of each transaction: the keys that it has used in some run without having named them.
   std::vector<std::set<std::string, std::less<>>> unnamed{};
   std::function<std::string(std::string_view key)> peek{};  // as in Env, for such keys
@@ -92,6 +96,7 @@ struct Run {
   // It can be repeated. `may_take_long`: it is not on the thread of the Node.
   void run(std::span<const Command> commands, PageSet& pages, bool may_take_long);
 
+  bool notifies_expiry = false;
   uint64_t past_ms = 0;  // that one time, as in KeyRun
   bool knows_time = false;
 };

@@ -44,7 +44,7 @@ class Transactions {
     if (is_void()) return;
     if (guessed_.empty() && can_count_) return make_intents();
     run_.need = Need::kKeys;
-    if (can_count_) keep_trial();
+    if (can_count_ && run_.notified.classes == 0) keep_trial();  // it keeps no events
   }
 
  private:
@@ -188,6 +188,7 @@ class Transactions {
   // ---- Intents
 
   void make_intents() {
+    for (size_t i = 0; i < keys_.size(); ++i) keys_[i].is_written |= run_.keys[i].has_expired;
     run_.commits_at_once = run_.may_commit_at_once && can_commit_at_once();
     const bool intends_reads = run_.commits_at_once && run_.rules.keeps(Rule::kIntendRead);
     size_t bytes = 0;
