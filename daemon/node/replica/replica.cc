@@ -274,6 +274,7 @@ void Replica::store(const Entry& entry, Stores& stores, storage::MergeRecords& m
   ++runtime_.metrics.replica_merges;
   if (is_weak && on_page && !record->tombstone && storage::is_page_key(entry.key))
     on_page(entry.key, record->value);
+  if (on_record) on_record(store.partition, entry.key, *record);
   guard_.take_room(entry.record.size());
   if (merges.merges.empty()) {
     merges.merges.reserve(entries_.size());

@@ -53,6 +53,8 @@ class Replica final : public Part {
 
   // Gets the key and the bytes of each page of a collection that it is about to store.
   std::function<void(std::string_view, std::string_view)> on_page;
+  // Gets the partition and the key of each record that it is about to store.
+  std::function<void(uint32_t, std::string_view, const storage::RecordView&)> on_record;
 
   // Changes when a write enters the partition's queue, when it is done, and by a flush.
   uint32_t writes_of(uint32_t partition) const {
