@@ -225,6 +225,11 @@ bool Node::Impl::on_command(RequestId id, Request& request) {
     sentinel_.on_request(id, *question);
     return true;
   }
+  if (const auto* const setting = std::get_if<NotificationsRequest>(&request);
+      setting != nullptr && !setting->classes) {
+    notifier_.on_request(id, *setting);
+    return true;
+  }
   // Never refused, since nobody would ask again.
   if (const auto* const subscribe = std::get_if<SubscribeRequest>(&request);
       subscribe != nullptr && subscribe->verb == SubscribeRequest::Verb::kClose) {
@@ -360,6 +365,8 @@ void Node::Impl::run_for_client(RequestId id, Request& request) {
     waiters_.on_request(id, std::move(*blocking));
   } else if (const auto* flush = std::get_if<FlushRequest>(&request)) {
     flusher_.on_request(id, *flush, exceeds_majority(flush->level, *cluster_.view));
+  } else if (const auto* setting = std::get_if<NotificationsRequest>(&request)) {
+    flusher_.set_event_classes(id, setting->classes.value_or(0));
   } else if (const auto* publish = std::get_if<PublishRequest>(&request)) {
     broker_.on_publish(id, *publish);
   } else if (const auto* subscribe = std::get_if<SubscribeRequest>(&request)) {
@@ -463,6 +470,7 @@ void Node::Impl::follow_up() {
   } while (take_own_messages() || runtime_.permits.grant() || coordinator_.follow_up() ||
            waiters_.follow_up() || run_inner_requests());
   broker_.follow_up();
+  notifier_.follow_up();
   sentinel_.follow_up(fitness());
   time_desk_.follow_up();
   const NodeMetrics& counted = runtime_.metrics;
@@ -517,6 +525,7 @@ void Node::Impl::follow_catch_up() {
     if (disk_doubt_.wants_all() && !end->wanted_all) continue;  // another loss was accepted since
     disk_doubt_.on_caught_up(end->source, end->is_whole);
     repairer_.read_all_again();
+    reaper_.read_all_again();
   }
 }
 
@@ -565,6 +574,8 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
   } else {
     on_layout_changed(before);
   }
+  notifier_.on_view_changed();
+  reaper_.on_view_changed();
   events_.look();
   sentinel_.on_members_changed();
 }

@@ -55,6 +55,8 @@
 #include "daemon/node/operators/tag_desk.h"
 #include "daemon/node/owners/redialer.h"
 #include "daemon/node/pubsub/broker.h"
+#include "daemon/node/pubsub/notifier.h"
+#include "daemon/node/repair/reaper.h"
 #include "daemon/node/repair/repairer.h"
 #include "daemon/node/replica/page_server.h"
 #include "daemon/node/replica/replica.h"
@@ -125,6 +127,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   void drain() {
     drain_.begin(runtime_.now.at);
     waiters_.drain();
+    reaper_.stop();
   }
   void on_clients_gone() { drain_.on_clients_gone(); }
   bool is_draining() const { return drain_.stage() != Drain::Stage::kServing; }
@@ -266,6 +269,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   Pages pages_{runtime_, cluster_, time_, expiry_clock_, links_, redialer_, *this};
   Scanner scanner_{runtime_, cluster_, pages_};
   Broker broker_{runtime_, cluster_};
+  Notifier notifier_{runtime_, cluster_, broker_};
   Sentinel sentinel_{runtime_, cluster_, broker_};
   Waiters waiters_{runtime_, cluster_, broker_};
   ScriptDesk scripts_{runtime_, cluster_, broker_};
@@ -292,6 +296,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
                      health_,   disk_,    expiry_clock_,
                      fence_,    replica_, {runtime_.inner, coordinator_, pages_, stand_ins_},
                      throttle_, *this};
+  Reaper reaper_{runtime_, cluster_, disk_, expiry_clock_, replica_, coordinator_};
   MoveLog move_log_{runtime_, cluster_};
   KeyCounter key_counter_{runtime_, cluster_, expiry_clock_};
   StatusDesk status_{

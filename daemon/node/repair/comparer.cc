@@ -239,7 +239,8 @@ void Comparer::begin(uint32_t partition) {
     round.mark.hlc = purge_hlc();
     // So that the floor follows the time, though nothing is read.
     if (*now_ms >= expiry_.floor() + kFenceStepMs) expiry_.judge(*now_ms);
-    round.mark.expired_ms = std::min(expiry_.floor(), *now_ms) / kFenceStepMs * kFenceStepMs;
+    round.mark.expired_ms =
+        std::min({expiry_.floor(), *now_ms, disk_.reaped_until_ms}) / kFenceStepMs * kFenceStepMs;
   }
   ask(round);
 }
