@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "daemon/node/values/key_events.h"
 #include "daemon/resp/commands/handlers.h"
 #include "daemon/resp/wire.h"
 
@@ -130,6 +131,11 @@ bool is_permitted(const User& user, const Command& command, const Arguments& arg
     }
     if (command.group == "pubsub" && node::is_reserved_channel(arguments[i])) continue;
     if (node::any_matches(user.keys, arguments[i], steps)) continue;
+    // Its subscriber hears only of its user's keys.
+    if (command.name == "SUBSCRIBE" && (arguments[i].starts_with(node::kKeyspacePrefix) ||
+                                        arguments[i].starts_with(node::kKeyeventPrefix))) {
+      continue;
+    }
     answer_error("NOPERM user '" + user.name + "' may not use the " +
                      (command.group == "pubsub" ? "channel '" : "key '") +
                      escaped(arguments[i], kQuotedBytesMax) + "'" +

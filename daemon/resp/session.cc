@@ -164,7 +164,7 @@ class Session::Impl {
   void on_message(const node::MessageReply& message) {
     const User* const user = connection_.user.get();
     if (stopping_ || connection_.subscriptions.all() == 0) return;
-    if (user != nullptr && !user->may_receive(message.publication->channel())) return;
+    if (user != nullptr && !user->may_receive(*message.publication)) return;
     pipeline_.add_message(message, connection_.protocol);
   }
 

@@ -28,8 +28,11 @@ struct User {
     uint64_t steps = 0;
     return channel == node::kMembersChannel || node::any_matches(keys, channel, steps);
   }
-  // Every user has to find a daemon.
-  bool may_receive(std::string_view channel) const {
+  // Every user has to find a daemon. A keyspace notification goes by its key.
+  bool may_receive(const pb::Publication& message) const {
+    if (uint64_t steps = 0; message.has_key())
+      return may_read && node::any_matches(keys, message.key(), steps);
+    const std::string_view channel = message.channel();
     return node::is_sentinel_channel(channel) || (may_read && may_use(channel));
   }
   // Patterns are compared as they are written.
