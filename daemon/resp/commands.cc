@@ -23,7 +23,7 @@ constexpr auto kOwnCommands = std::to_array<Command>({
     {{"CLUSTER", -2, "stale", {}, "", "At the port of --redis-cluster: describes a Redis Cluster of one node"}, handlers::cluster},
     {{"COMMAND", -1, "loading stale", {}, "connection", "Describes the commands"}, handlers::command},
     {{"COMMANDLOG", -2, "admin loading stale", {}, "", "The slow commands of this daemon, and its large requests and replies"}, handlers::commandlog},
-    {{"CONFIG", -2, "admin noscript loading stale", {}, "", "Shows settings, or sets those of SLOWLOG and COMMANDLOG"}, handlers::config},
+    {{"CONFIG", -2, "admin noscript loading stale", {}, "", "Shows settings, or sets those of the logs and of notifications"}, handlers::config},
     {{"DBSIZE", 1, "readonly fast", {}, "keyspace", "Counts the keys of the database, in the whole cluster"}, handlers::dbsize},
     {{"DISCARD", 1, "noscript loading stale fast", {}, "transaction", "Forgets what was queued since MULTI"}, handlers::discard},
     {{"EVAL", -3, "noscript stale", {.count_at = 2}, "scripting", "Runs a Lua script on its keys, in one step"}, handlers::eval},

@@ -142,7 +142,10 @@ MultiKeyCommand::Part MultiKeyCommand::next_single(const Arguments& arguments,
   const size_t i = singles_[next_single_++];
   const std::string_view key = arguments[i];
   if (verb_ != Verb::kSet && verb_ != Verb::kDelete) {
-    return {node::GetRequest{connection.stored_key(key), level_, node::ValueKind::kAny},
+    return {node::GetRequest{.key = connection.stored_key(key),
+                             .level = level_,
+                             .wanted = node::ValueKind::kAny,
+                             .is_watch = verb_ == Verb::kWatch},
             part_rendering(), key.size()};
   }
   node::PutRequest put;

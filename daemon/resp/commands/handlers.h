@@ -37,9 +37,10 @@ constexpr auto kLogSettings = std::to_array<LogSetting>({
     {"commandlog-reply-larger-than", &CommandLogs::large_replies, false},
     {"commandlog-large-reply-max-len", &CommandLogs::large_replies, true},
 });
+constexpr std::string_view kNotificationsSetting = "notify-keyspace-events";
 constexpr std::string_view kConfigWords =
-    "ERR torc has CONFIG GET only, and CONFIG SET for slowlog-* and commandlog-*: "
-    "`torcd --help` lists all that can be set at its start";
+    "ERR torc has CONFIG GET only, and CONFIG SET for notify-keyspace-events, slowlog-* and "
+    "commandlog-*: `torcd --help` lists all that can be set at its start";
 
 // SCRIPT KILL and FUNCTION KILL: each run ends at its limits.
 constexpr const char* kNotBusy = "NOTBUSY No scripts in execution right now.";

@@ -36,6 +36,7 @@ std::vector<Setting> settings_of(const SessionInfo& info) {
     const SlowLogSettings now = (info.logs.*log)->settings();
     settings.push_back({name, std::to_string(is_length ? now.max_len : now.threshold)});
   }
+  settings.push_back({kNotificationsSetting, {}});  // the last, since the Node adds its value
   return settings;
 }
 
@@ -246,7 +247,11 @@ void config(const Arguments& arguments, Connection& connection, Action& action) 
   for (size_t s = 0; s < settings.size(); ++s) {
     if (!wanted[s]) continue;
     writer.bulk(settings[s].name);
-    writer.bulk(settings[s].value);
+    if (s + 1 < settings.size()) writer.bulk(settings[s].value);
+  }
+  if (wanted.back()) {
+    request(node::NotificationsRequest{.answer = std::exchange(action.answer, {})},
+            Rendering::kReply, action);
   }
 }
 

@@ -1,4 +1,4 @@
-// SLOWLOG and COMMANDLOG, and CONFIG SET, which takes only their settings.
+// SLOWLOG and COMMANDLOG, and CONFIG SET, which takes their settings and that of notifications.
 #include <algorithm>
 #include <array>
 #include <cstdint>
@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/node/values/key_events.h"
 #include "daemon/resp/commands/handlers.h"
 #include "daemon/resp/slow_log.h"
 #include "daemon/resp/wire.h"
@@ -42,6 +43,9 @@ constexpr auto kCommandLogHelp = std::to_array<std::string_view>({
     "    This text.",
 });
 
+constexpr const char* kNotInTransaction =
+    "ERR SLOWLOG, COMMANDLOG and CONFIG SET cannot be in a transaction";
+
 using WhichLog = SlowLog* CommandLogs::*;
 
 void write_entries(const std::vector<SlowCommand>& commands, ReplyWriter& writer) {
@@ -61,7 +65,7 @@ void write_entries(const std::vector<SlowCommand>& commands, ReplyWriter& writer
 // Null, and the action holds the error, if the command cannot run.
 SlowLog* log_of(WhichLog which, const Connection& connection, Action& action) {
   if (connection.transaction.is_open) {
-    answer_refusal("ERR SLOWLOG, COMMANDLOG and CONFIG SET cannot be in a transaction", action);
+    answer_refusal(kNotInTransaction, action);
     return nullptr;
   }
   if (connection.info.logs.*which == nullptr) answer_error("ERR there is no such log", action);
@@ -143,6 +147,7 @@ void config_set(const Arguments& arguments, Connection& connection, Action& acti
   if (arguments.size() < 4 || arguments.size() % 2 != 0)
     return answer_wrong_arity("config|set", action);
   std::vector<std::pair<LogSetting, int64_t>> changes;
+  std::optional<node::EventClasses> classes;
   for (size_t i = 2; i < arguments.size(); i += 2) {
     const std::string name = lower_case(arguments[i]);
     if (name.starts_with("maxmemory")) {
@@ -150,6 +155,14 @@ void config_set(const Arguments& arguments, Connection& connection, Action& acti
           "ERR torc keeps keys on disk, and evicts none: give them a lifetime with EXPIRE, or add "
           "members. `torcd --memory` bounds the RAM of a daemon",
           action);
+    }
+    if (name == kNotificationsSetting) {
+      if (connection.transaction.is_open) return answer_refusal(kNotInTransaction, action);
+      classes = node::parse_event_classes(arguments[i + 1]);
+      if (classes) continue;
+      return answer_error("ERR CONFIG SET failed (possibly related to argument '" + name +
+                              "') - Invalid event class character. Use 'Ag$lshzxeKEtmdn'.",
+                          action);
     }
     const auto* const setting = std::ranges::find(kLogSettings, name, &LogSetting::name);
     if (setting == kLogSettings.end()) return answer_refusal(kConfigWords, action);
@@ -174,7 +187,9 @@ void config_set(const Arguments& arguments, Connection& connection, Action& acti
     log.configure(settings);
   }
   action.is_audited = true;
-  answer_ok(connection, action);
+  if (!classes) return answer_ok(connection, action);
+  request(node::NotificationsRequest{classes}, Rendering::kOk, action);
+  action.is_barrier = true;
 }
 
 }  // namespace handlers

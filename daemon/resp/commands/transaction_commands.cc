@@ -21,6 +21,7 @@ bool is_question(const Command& command, const Arguments& arguments) {
   return command.handler == handlers::time || command.handler == handlers::info ||
          command.handler == handlers::dbsize || command.handler == handlers::wait ||
          command.handler == handlers::waitaof || command.handler == handlers::lastsave ||
+         (command.handler == handlers::config && equals_word(arguments[1], "GET")) ||
          (command.handler == handlers::client && equals_word(arguments[1], "LIST"));
 }
 

@@ -111,9 +111,10 @@ void request_read(const Command& command, const Arguments& arguments, std::strin
                  .caller = {.protocol = connection.protocol, .random = next_seed(connection)}};
 }
 
-// Only the Node has the pages of a large collection, and threads for long work.
+// Only the Node has the pages of a large collection, and threads for long work. And a plain read
+// would notify a miss, which OBJECT does not.
 bool needs_node(const Command& command) {
-  if (command.name == "LCS") return true;
+  if (command.name == "LCS" || command.name == "OBJECT") return true;
   if (command.group == "keyspace")
     return command.name.starts_with("SORT") || command.name == "MEMORY" || command.name == "DUMP";
   return command.group != "string" && command.group != "bitmap" && command.group != "hyperloglog";

@@ -162,6 +162,8 @@ struct FakeNode : SessionEnv {
       return node::IntegerReply{0};
     // An estimate: it does not wait for the writes before it.
     if (std::holds_alternative<node::SizeRequest>(request)) return node::IntegerReply{42};
+    if (const auto* const setting = std::get_if<node::NotificationsRequest>(&request))
+      return node::TextReply{setting->answer + "$0\r\n\r\n"};
     if (std::holds_alternative<node::RingRequest>(request)) return node::TextReply{"{\"epoch\":1}"};
     if (std::holds_alternative<node::StatusRequest>(request)) return node::TextReply{"{}"};
     if (std::holds_alternative<node::TimeRequest>(request)) return node::IntegerReply{1234567};

@@ -213,7 +213,7 @@ def key_events():
     for daemon, name, channel in ((2, "SUBSCRIBE", "__keyevent@0__:expired"), (3, "PSUBSCRIBE", "__key*__:*")) * 2:
         subscriber(daemon, name, channel)
     time.sleep(0.5)
-    eventually("the warnings", lambda: [len(logged(daemon, "torc sends no such events")) for daemon in DAEMONS], [0, 1, 1])
+    eventually("the warnings", lambda: [len(logged(daemon, "but they are off")) for daemon in DAEMONS], [0, 1, 1])
 
 
 def restarts():

@@ -153,7 +153,7 @@ TEST_CASE("connection: CONFIG GET answers what benchmarks and clients ask for") 
   CHECK(talk.say({"CONFIG", "GET", "nothing"}) == "*0\r\n");
   CHECK(talk.say({"CONFIG", "GET"}) ==
         "-ERR wrong number of arguments for 'config|get' command\r\n");
-  CHECK(talk.say({"CONFIG", "GET", std::string(1024, '*')}).starts_with("*18"));
+  CHECK(talk.say({"CONFIG", "GET", std::string(1024, '*')}).starts_with("*20"));
   CHECK(talk.say({"CONFIG", "GET", std::string(1025, '*')}) ==
         "-TOOBIG all patterns together have at most 1024 bytes\r\n");
   CHECK(talk.say({"CONFIG", "GET", std::string(1000, '?'), std::string(25, '?')})
