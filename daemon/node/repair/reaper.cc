@@ -10,7 +10,9 @@ namespace torc::node {
 
 void Reaper::on_view_changed() {
   const ClusterView& view = *cluster_.view;
-  if ((in_effect(view.event_classes()) & kExpiredEvents) == 0) {
+  const bool is_on = (in_effect(view.event_classes()) & kExpiredEvents) != 0;
+  if (grace_until_ == kNever) grace_until_ = runtime_.now.at + (is_on ? kGrace : Duration());
+  if (!is_on) {
     if (timer_ == 0) return;
     runtime_.deadlines.cancel(std::exchange(timer_, 0));
     replica_.on_record = nullptr;
@@ -119,7 +121,7 @@ void Reaper::read_next() {
   constexpr uint32_t kPageKeys = 4096;
   constexpr uint32_t kPageBytes = 256 << 10;
   const std::optional<uint64_t> now_ms = expiry_.now_ms();
-  if (!now_ms || is_stopped_ || disk_.is_doubtful) return;
+  if (!now_ms || is_stopped_ || disk_.is_doubtful || runtime_.now.at < grace_until_) return;
   // A full queue takes only what is due before its last.
   uint64_t until = *now_ms + kReadAheadMs;
   if (bytes_ > runtime_.config.repair.expiry_queue_bytes / 4 * 3)

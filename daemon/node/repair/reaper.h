@@ -42,6 +42,8 @@ class Reaper final : public Part {
 
  private:
   static constexpr Duration kTick = std::chrono::milliseconds(100);
+  // After a start it reads nothing for so long, so that subscribers can come back first.
+  static constexpr Duration kGrace = std::chrono::seconds(15);
   // In ms: from one owner to the next; before an expiry its partition is read; after a failure.
   static constexpr uint64_t kTurnMs = 600;
   static constexpr uint64_t kReadAheadMs = 20'000;
@@ -71,6 +73,7 @@ class Reaper final : public Part {
   Replica& replica_;
   Coordinator& coordinator_;
   bool is_stopped_ = false;
+  Instant grace_until_ = kNever;
   Deadlines::Handle timer_ = 0;  // none: it is off
   Queue queue_;
   absl::flat_hash_map<std::string_view, Queue::iterator, KeyHash> by_key_;
