@@ -23,14 +23,14 @@ UNDECLARED = Script("return redis.call('INCR', 'undeclared:' .. ARGV[1])")
 KEYS = 10_000
 
 
-def deliveries(size: int, publishers: int, seconds: int, server: Server) -> Figures:
-    """The messages that a subscriber gets, of which each daemon has one."""
+def deliveries(load: Load, channel: str, size: int, listeners: int, server: Server) -> Figures:
+    """The messages of that size that a subscriber gets. Each subscriber is at another daemon."""
+    seconds = load.seconds
     with contextlib.ExitStack() as stack:
-        subscribers = [stack.enter_context(socket.create_connection((HOST, port), 10)) for port in (server.ports * 3)[:3]]
+        subscribers = [stack.enter_context(socket.create_connection((HOST, port), 10)) for port in (server.ports * 3)[:listeners]]
         for subscriber in subscribers:
-            subscriber.sendall(encode("SUBSCRIBE", "news"))
+            subscriber.sendall(encode("SUBSCRIBE", channel))
             subscriber.recv(1024)
-        load = Load(f"PUBLISH news {'m' * size}", seconds, connections=publishers)
         received, room = 0, bytearray(1 << 24)
         with load.started(server) as finish:
             end = time.monotonic() + seconds
@@ -42,7 +42,16 @@ def deliveries(size: int, publishers: int, seconds: int, server: Server) -> Figu
                     received += count
                 time.sleep(0.002)  # larger reads leave the cores to the servers
             figures = finish()
-    return figures | {RATE: received / len(encode("message", "news", "m" * size)) / len(subscribers) / seconds}
+    return figures | {RATE: received / len(encode("message", channel, "m" * size)) / len(subscribers) / seconds}
+
+
+def notified_sets(seconds: int, server: Server) -> Figures:
+    server.command("CONFIG", "SET", "notify-keyspace-events", "EA")
+    try:
+        load = Load(f"SET notified:@r {VALUE} SYNC", seconds)
+        return deliveries(load, "__keyevent@0__:set", len("notified:") + 14, 1, server)
+    finally:
+        server.command("CONFIG", "SET", "notify-keyspace-events", "")
 
 
 def add_options(parser: Parser) -> None:
@@ -64,7 +73,9 @@ def rows(options: Options) -> Rows:
         (Fill(KEYS, "TORC.SETV causal:@k @v") if isinstance(server, Torc) else Fill(KEYS, "SET causal:@k @v"))(server)
 
     for size, publishers in [(100, 50), (10_000, 5)]:
-        yield Row(f"PUBLISH of {size:,} bytes to three subscribers", servers, partial(deliveries, size, publishers, seconds))
+        load = Load(f"PUBLISH news {'m' * size}", seconds, connections=publishers)
+        yield Row(f"PUBLISH of {size:,} bytes to three subscribers", servers, partial(deliveries, load, "news", size, 3))
+    yield Row("SET with keyspace notifications, as a subscriber hears them", servers, partial(notified_sets, seconds))
     dense = Fill(large, "e:@k", into="PFADD dense")
     yield row("PFADD in small HyperLogLogs", "PFADD sparse:@k e:@r SYNC")
     yield row("PFADD in one large HyperLogLog", "PFADD dense e:@r SYNC", dense)
