@@ -146,7 +146,8 @@ MultiKeyCommand::Part MultiKeyCommand::next_single(const Arguments& arguments,
     return {node::GetRequest{.key = connection.stored_key(key),
                              .level = level_,
                              .wanted = node::ValueKind::kAny,
-                             .chain = {.is_tracked = is_tracked}},
+                             .chain = {.is_tracked = is_tracked},
+ .is_watch = verb_ == Verb::kWatch},
             part_rendering(), key.size()};
   }
   node::PutRequest put;

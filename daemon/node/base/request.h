@@ -90,6 +90,7 @@ struct GetRequest {
   size_t bytes_max = 0;   // if the record has more, the answer is a LargeReply; 0: any
   uint32_t commands = 1;  // of clients, that it stands for
   Chain chain{};
+  bool is_watch = false;  // no miss is notified
 };
 
 struct PutRequest {
@@ -111,10 +112,12 @@ struct PutRequest {
   Chain chain{};
 
   bool only_sets() const { return !tombstone && !written_at_ms && !kept_under; }
-  // Whether `later`, if both wait at once, may stand for this write: it fails for the same reasons.
+  // Whether `later`, if both wait at once, may stand for this write: it fails for the same reasons,
+  // and has the same events.
   bool collapses_into(const PutRequest& later) const {
     return key == later.key && only_sets() && later.only_sets() && level == later.level &&
-           expires_in_ms.has_value() == later.expires_in_ms.has_value();
+           expires_in_ms.has_value() == later.expires_in_ms.has_value() &&
+           expires_at_ms.has_value() == later.expires_at_ms.has_value();
   }
 };
 
@@ -239,6 +242,13 @@ struct FlushRequest {
   std::optional<Database> database{};  // none: all
 };
 
+// notify-keyspace-events. CONFIG SET is answered by a PutReply, and CONFIG GET by a TextReply in
+// RESP.
+struct NotificationsRequest {
+  std::optional<uint32_t> classes{};  // to be set, as in values/key_events.h
+  std::string answer{};               // of CONFIG GET: all before their letters
+};
+
 // The patterns of the keys that a client may see; null: all.
 using VisibleKeys = std::shared_ptr<const std::vector<Glob>>;
 
@@ -275,8 +285,9 @@ struct HotKeysRequest {
   VisibleKeys visible{};
 };
 
-// What a client can subscribe to; and kKey, which only a daemon does (blocking/wakeups.h).
-enum class TopicKind : uint8_t { kChannel, kPattern, kShardChannel, kKey, kMonitor };
+// What a client can subscribe to; and what only a daemon does: a key (blocking/wakeups.h), and all
+// keyspace notifications.
+enum class TopicKind : uint8_t { kChannel, kPattern, kShardChannel, kKey, kMonitor, kKeyEvents };
 
 // Each daemon tells its own clients there what it learns of the members.
 constexpr std::string_view kMembersChannel = "__torc__:members";
@@ -470,7 +481,7 @@ using Request =
                  RandomKeyRequest, OwnersRequest, RingRequest, SizeRequest, StatusRequest,
                  InfoRequest, TimeRequest, PlanRequest, CommitRequest, AbortRequest,
                  MigrationRequest, RepairRequest, AcceptLossRequest, BackupRequest,
-                 AutopilotRequest, HotKeysRequest, TransactionRequest, ScriptRequest, FlushRequest,
+                 AutopilotRequest, HotKeysRequest, TransactionRequest, ScriptRequest, FlushRequest, NotificationsRequest,
                  PublishRequest, SubscribeRequest, TrackRequest, TopicsRequest, ClientsRequest,
                  TagRequest, BlockingRequest, UnblockRequest, SentinelRequest, DurabilityRequest>;
 

@@ -55,6 +55,8 @@ class Replica final : public Part {
 
   // Gets the key and the bytes of each page of a collection that it is about to store.
   std::function<void(std::string_view, std::string_view)> on_page;
+  // Gets the partition and the key of each record that it is about to store.
+  std::function<void(uint32_t, std::string_view, const storage::RecordView&)> on_record;
 
   Journal& journal() { return journal_; }
 

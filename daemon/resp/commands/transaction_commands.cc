@@ -25,6 +25,7 @@ bool is_question(const Command& command, const Arguments& arguments, const Actio
          command.handler == handlers::waitaof || command.handler == handlers::lastsave ||
          command.handler == handlers::random_key ||
          (command.handler == handlers::client && equals_word(arguments[1], "TRACKING")) ||
+         (command.handler == handlers::config && equals_word(arguments[1], "GET")) ||
          (command.handler == handlers::client && equals_word(arguments[1], "LIST"));
 }
 
