@@ -33,6 +33,14 @@ inline uint64_t key_expiry_of(const RecordView& record) {
   return lifetimes.count != 0 ? lifetimes.key_expiry_ms : record.expiry_ms;
 }
 
+// Of a key with this value, or of one of its fields; 0: none has any.
+inline uint64_t first_expiry(uint64_t key_expiry_ms, ValueType type, std::string_view value) {
+  const uint64_t field_ms =
+      type == ValueType::kHash ? tree::lifetimes_in(value).first_ms : UINT64_MAX;
+  return field_ms == UINT64_MAX || (key_expiry_ms != 0 && key_expiry_ms < field_ms) ? key_expiry_ms
+                                                                                    : field_ms;
+}
+
 struct EndedFields {
   std::string root;
   bool shows_fewer = false;

@@ -147,7 +147,7 @@ MultiKeyCommand::Part MultiKeyCommand::next_single(const Arguments& arguments,
                              .level = level_,
                              .wanted = node::ValueKind::kAny,
                              .chain = {.is_tracked = is_tracked},
- .is_watch = verb_ == Verb::kWatch},
+                             .is_watch = verb_ == Verb::kWatch},
             part_rendering(), key.size()};
   }
   node::PutRequest put;

@@ -157,6 +157,15 @@ TEST_CASE("tracking: expiry and flushes invalidate") {
   CHECK(story.told_within(milliseconds(50)) == Words{"(all)"});
 }
 
+TEST_CASE("tracking: so does the expiry of a field") {
+  TrackingStory story;
+  story.call(1, request_on({"hash"}, {call_step({"HSET", "hash", "f", "v", "g", "v"}),
+                                      call_step({"HEXPIRE", "hash", "3", "FIELDS", "1", "f"})}));
+  story.call(0, request_on({"hash"}, {tracked(call_step({"HGETALL", "hash"}))}), kClient);
+  CHECK(story.told_within(milliseconds(2700)).empty());
+  CHECK(story.told_within(milliseconds(500)) == Words{"hash"});
+}
+
 TEST_CASE("tracking: a daemon that does not hear of a flush invalidates all") {
   TrackingStory story;
   story.node(0).set_sieve([](const pb::Envelope& message) {

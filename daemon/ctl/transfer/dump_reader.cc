@@ -46,6 +46,7 @@ bool is_on_key(const InputCommand* command, std::string_view name, std::string_v
 // By the rules of Redis.
 bool is_score(const std::string& word) {
   if (word.empty() || std::isspace(static_cast<unsigned char>(word.front())) != 0) return false;
+  if (word.find_first_of("xX") != std::string::npos) return false;
   char* end = nullptr;
   errno = 0;
   const double score = std::strtod(word.c_str(), &end);

@@ -481,9 +481,10 @@ using Request =
                  RandomKeyRequest, OwnersRequest, RingRequest, SizeRequest, StatusRequest,
                  InfoRequest, TimeRequest, PlanRequest, CommitRequest, AbortRequest,
                  MigrationRequest, RepairRequest, AcceptLossRequest, BackupRequest,
-                 AutopilotRequest, HotKeysRequest, TransactionRequest, ScriptRequest, FlushRequest, NotificationsRequest,
-                 PublishRequest, SubscribeRequest, TrackRequest, TopicsRequest, ClientsRequest,
-                 TagRequest, BlockingRequest, UnblockRequest, SentinelRequest, DurabilityRequest>;
+                 AutopilotRequest, HotKeysRequest, TransactionRequest, ScriptRequest, FlushRequest,
+                 NotificationsRequest, PublishRequest, SubscribeRequest, TrackRequest,
+                 TopicsRequest, ClientsRequest, TagRequest, BlockingRequest, UnblockRequest,
+                 SentinelRequest, DurabilityRequest>;
 
 template <typename... Kinds>
 bool is_one_of(const Request& request) {

@@ -110,8 +110,10 @@ Draft::Draft(KeyRun& key, Effort& effort, Run& run)
     set_causal(std::move(causal));
   }
   const bool may_end = run.notifies_expiry && key.ballot && (!record_.tombstone || is_causal_);
+  const bool ends_with_fields = may_end && storage::key_expiry_of(record_) != record_.expiry_ms;
   expire();
   key.has_expired = may_end && record_.tombstone && !is_causal_;
+  key.has_lost_fields = key.has_expired && ends_with_fields;
   if (!storage::is_key(record_)) key.alive_until = 0;
   // An owner whose time is ahead has shed it, and another may yet have the bytes.
   if (record_.is_shed) run.need = Run::Need::kTime;
@@ -154,8 +156,8 @@ bool Draft::is_behind() const {
 }
 
 void Draft::finish() {
-  key_.only_expires = key_.has_expired && !key_.has_effect;
-  key_.has_effect |= key_.has_expired;
+  key_.only_expires = key_.notifies_end() && !key_.has_effect;
+  key_.has_effect |= key_.notifies_end();
   if (!key_.ballot || (!key_.has_effect && !must_store_)) return;
   need_value();
   if (run_.need != Run::Need::kNothing) return;
@@ -224,7 +226,7 @@ void Draft::intend(Key changed) {
   RecordView before = record_;
   if (!kept.empty()) before.value = kept;
   // After an abort, its end is still to be notified.
-  if (key_.has_expired && record_.causal.empty() && !key_.base.view().is_shed)
+  if (key_.notifies_end() && record_.causal.empty() && !key_.base.view().is_shed)
     before = key_.base.view();
   const std::string causal_before(record_.causal);
   before.causal = causal_before;
@@ -354,7 +356,10 @@ void Draft::end_fields() {
     return;
   }
   record_.value = value_ = std::move(ended->root);
-  if (ended->shows_fewer && key_.ballot) log_.changed = key_.ballot.hlc;
+  if (ended->shows_fewer && key_.ballot) {
+    log_.changed = key_.ballot.hlc;
+    key_.has_lost_fields |= run_.notifies_expiry;
+  }
   must_store_ |= run_.rules.keeps(Rule::kEndIsWritten);
 }
 

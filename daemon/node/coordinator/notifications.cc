@@ -31,7 +31,7 @@ bool is_changed(const KeyRun& key) {
          (key.is_intent && !storage::changes_nothing(*storage::RecordView::parse(key.record)));
 }
 
-NotifiedKey add_notified(const KeyRun& key, Outcome& outcome) {
+NotifiedKey add_notified(const KeyRun& key, EventClasses classes, Outcome& outcome) {
   if (outcome.events == nullptr) outcome.events = std::make_shared<pb::KeyEvents>();
   const NotifiedKey added{outcome.events.get(), static_cast<uint32_t>(outcome.events->keys_size())};
   pb::KeyEvents::Key& named = *outcome.events->add_keys();
@@ -39,7 +39,10 @@ NotifiedKey add_notified(const KeyRun& key, Outcome& outcome) {
   if (!is_changed(key)) return added;
   named.set_version(key.ballot.hlc);
   named.set_previous(last_write_of(key.base.view()));
-  if (key.has_expired) added.add(event_number("expired"));
+  if (key.has_lost_fields) added.add(event_number("hexpired by time"));
+  if (key.has_expired && !key.has_lost_fields) added.add(event_number("expired"));
+  if (key.has_expired && key.has_lost_fields && (classes & event_class('g')) != 0)
+    added.add(event_number("del"));
   return added;
 }
 
@@ -66,7 +69,7 @@ void attach_notifications(std::span<const Command> commands, Run& run) {
   const auto add_written = [&](size_t row, Outcome& outcome) {
     const KeyRun& key = run.keys[row];
     if (is_changed(key) && written[row].events == nullptr && !storage::is_internal(key.name)) {
-      written[row] = add_notified(key, outcome);
+      written[row] = add_notified(key, run.notified.classes, outcome);
     }
   };
   for (size_t i = 0; i < (are_transactions ? run.keys.size() : run.outcomes.size()); ++i) {
@@ -89,7 +92,7 @@ void attach_notifications(std::span<const Command> commands, Run& run) {
     Outcome& outcome = run.outcomes[are_transactions ? 0 : event.command];
     NotifiedKey& key = written[row].events != nullptr ? written[row] : read[row];
     if (&key == &read[row] && (key.events == nullptr || key.events != outcome.events.get()))
-      key = add_notified(run.keys[row], outcome);
+      key = add_notified(run.keys[row], run.notified.classes, outcome);
     key.add(event.number);
   }
 }

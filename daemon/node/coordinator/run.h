@@ -45,10 +45,13 @@ struct KeyRun {
   bool is_intent = false;
   bool has_effect = false;        // its commands must not run again once the record counts
   bool has_expired = false;       // this run writes its end, and notifies that
+  bool has_lost_fields = false;   // or that of some fields, which may be all
   bool only_expires = false;      // which is all its effect
   bool needs_checkpoint = false;  // the record
   bool lacks_value = false;       // the base is only a head
   uint64_t alive_until = 0;       // as in RequestHead
+
+  bool notifies_end() const { return has_expired || has_lost_fields; }
 };
 
 // What transactions have made of their keys, of which some were only guessed. It counts, without

@@ -45,7 +45,7 @@ class Transactions {
     if (is_void()) return;
     if (guessed_.empty() && can_count_) return make_intents();
     run_.need = Need::kKeys;
-    if (can_count_ && run_.notified.classes == 0) keep_trial();  // it keeps no events
+    if (can_count_) keep_trial();
   }
 
  private:
@@ -130,7 +130,8 @@ class Transactions {
     // A copy points at the name of its source.
     const auto is_copy = [](const Key& key) { return key.copied_from.has_value(); };
     const bool is_undone = outcome.steps().empty() || outcome.steps(0).aborts();
-    can_count_ &= keyspace.guess != nullptr;
+    // Such a run has dropped its keyspace notifications.
+    can_count_ &= keyspace.guess != nullptr && run_.notified.classes == 0;
     for (const size_t place : places_) {
       if (!is_copy(keys_[place]) || !keyspace.lacking.contains(*keys_[place].copied_from)) continue;
       can_count_ = false;
@@ -191,7 +192,7 @@ class Transactions {
   // ---- Intents
 
   void make_intents() {
-    for (size_t i = 0; i < keys_.size(); ++i) keys_[i].is_written |= run_.keys[i].has_expired;
+    for (size_t i = 0; i < keys_.size(); ++i) keys_[i].is_written |= run_.keys[i].notifies_end();
     run_.commits_at_once = run_.may_commit_at_once && can_commit_at_once();
     const bool intends_reads = run_.commits_at_once && run_.rules.keeps(Rule::kIntendRead);
     size_t bytes = 0;

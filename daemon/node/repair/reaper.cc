@@ -5,6 +5,7 @@
 #include <iterator>
 
 #include "daemon/node/values/key_events.h"
+#include "storage/field_lifetimes.h"
 
 namespace torc::node {
 
@@ -46,9 +47,12 @@ void Reaper::read_all_again() {
 }
 
 void Reaper::note(uint32_t partition, std::string_view key, const storage::RecordView& record) {
-  const uint64_t expires_at = storage::is_key(record) ? record.expires_at() : 0;
   // An intent is stored again when it is resolved.
   if (!record.lock.empty() || !unread_from_[partition]) return;
+  const uint64_t expires_at =
+      storage::is_key(record)
+          ? storage::first_expiry(record.expires_at(), record.type, record.value)
+          : 0;
   if (const auto known = by_key_.find(key); known != by_key_.end()) {
     if (known->second->second.version > record.version.hlc) return;
     forget(known->second);

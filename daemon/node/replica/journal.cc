@@ -5,6 +5,7 @@
 
 #include "daemon/node/base/change.h"
 #include "daemon/node/base/key_log.h"
+#include "storage/field_lifetimes.h"
 #include "storage/fixed_bytes.h"
 
 namespace torc::node {
@@ -17,12 +18,13 @@ std::string Journal::change_of(std::string_view key, const storage::RecordView& 
   change.reserve(sizeof(ChangeHead) + key.size());
   storage::append_fixed(
       change,
-      ChangeHead{.stamp = is_plain && is_ordered_stamp(log.changed) ? log.changed : kUnorderedStamp,
-                 .hlc = is_plain ? record.version.hlc : 0,
-                 .node = record.version.node.value,
-                 .expires_at_ms = record.expiry_ms,
-                 .key_bytes = static_cast<uint32_t>(key.size()),
-                 .is_fresh = static_cast<uint8_t>(is_plain && log.made >= record.version.hlc)});
+      ChangeHead{
+          .stamp = is_plain && is_ordered_stamp(log.changed) ? log.changed : kUnorderedStamp,
+          .hlc = is_plain ? record.version.hlc : 0,
+          .node = record.version.node.value,
+          .expires_at_ms = storage::first_expiry(record.expiry_ms, record.type, record.value),
+          .key_bytes = static_cast<uint32_t>(key.size()),
+          .is_fresh = static_cast<uint8_t>(is_plain && log.made >= record.version.hlc)});
   change.append(key);
   return change;
 }

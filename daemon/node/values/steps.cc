@@ -102,7 +102,8 @@ void list_if_used(Key& key, pb::AtomicOutcome& outcome) {
   used.set_is_tracked(std::exchange(key.is_tracked, false));
   used.set_is_written(key.is_written);
   used.set_stamp(key.stamp);
-  used.set_expires_at_ms(key.state.expires_at_ms);
+  const auto& [value, expires_at_ms, type] = key.state;
+  if (value) used.set_expires_at_ms(storage::first_expiry(expires_at_ms, type, *value));
 }
 
 // What a blocked command could take from a key that was written.

@@ -23,7 +23,10 @@ LMOVE l l LEFT RIGHT; BLMOVE l m LEFT RIGHT 0; BLPOP none m 0; SORT l ALPHA STOR
 SADD t a; SMOVE s t a; SPOP s 5; SINTERSTORE t none t; ZADD zs 1 a; ZINCRBY zs 0 a; ZRANGESTORE z2 none 0 -1; ZUNIONSTORE z2 2 zs none
 BZPOPMIN z2 0; GEOADD g 1 1 a; GEORADIUS g 1 1 1 km STORE g2; GEOSEARCHSTORE g2 none FROMLONLAT 1 1 BYRADIUS 1 km; XADD st MAXLEN 0 1 a b
 XGROUP CREATE st g 0; XREADGROUP GROUP g c STREAMS st >; XREADGROUP GROUP g d STREAMS st 0; XCLAIM st g e 0 1; XAUTOCLAIM st g f 0 0
-XGROUP DELCONSUMER st g none; XGROUP DELCONSUMER st g c; XACK none g 1"""
+XGROUP DELCONSUMER st g none; XGROUP DELCONSUMER st g c; XACK none g 1; HSET f a 1 b 2 c 3 d 4; HEXPIRE f 99 FIELDS 2 a x
+HEXPIRE f 99 FIELDS 1 x; HPERSIST f FIELDS 1 a; HPERSIST f FIELDS 1 a; HEXPIRE f 0 FIELDS 1 a; HGETEX f EX 99 FIELDS 1 b; HGETEX f PERSIST FIELDS 1 b
+HGETEX f EXAT 1 FIELDS 1 b; HGETDEL f FIELDS 1 x; HGETDEL f FIELDS 2 c d; HTTL f FIELDS 1 a; HGETEX f FIELDS 1 a; HSETEX f EXAT 1 FIELDS 1 a 1
+HSETEX f EX 99 FIELDS 1 a 1; HSETEX f KEEPTTL FIELDS 1 a 2; HEXPIREAT f 1 FIELDS 1 a"""
 
 
 def expect(what, got, wanted):
@@ -157,6 +160,16 @@ def sessions():
     client.ask("PEXPIRE", "spring:session:sessions:expires:2", "300")
     expect("a timeout", message_at(listener), ("__keyevent@0__:expired", "spring:session:sessions:expires:2"))
     expect("... is not early", time.monotonic() - began >= 0.3, True)
+
+
+def fields():
+    configure("AK")
+    for port in (VALKEY, TORC[0]):
+        client, listener = connect(port), subscriber(port, "SUBSCRIBE", "__keyspace@0__:ending")
+        client.ask("HSETEX", "ending", "PX", "200", "FIELDS", "1", "a", "1")
+        client.ask("HSETEX", "ending", "PX", "3000", "FIELDS", "1", "b", "1")
+        wanted = ["hset", "hexpire"] * 2 + ["hexpired", "hexpired", "del"]
+        expect(f"the events at {port}", sorted(message_at(listener)[1] for _ in wanted), sorted(wanted))
 
 
 def own_commands():

@@ -1,5 +1,6 @@
 // The commands that name fields of a hash behind FIELDS: those on their lifetimes, and HGETDEL.
 #include <algorithm>
+#include <utility>
 
 #include "daemon/node/values/types/commands.h"
 #include "daemon/node/values/types/dictionary.h"
@@ -49,6 +50,12 @@ bool give_expiry(Call& call, Dictionary& hash, std::string_view name, std::strin
   return lives;
 }
 
+// Null: no field was changed.
+void store_and_notify(Call& call, Dictionary& hash, const char* event) {
+  hash.store_fields();
+  if (event != nullptr) call.notify(1, event);
+}
+
 }  // namespace
 
 void hexpire(Call& call) {
@@ -58,6 +65,7 @@ void hexpire(Call& call) {
   options.expiry = expiry_in_word(call, 2, call[0], 0);
   Dictionary hash(call, 1, ValueType::kHash);
   const uint64_t time = options.expiry.time_in(call.keyspace);
+  const char* event = nullptr;
   call.reply.array(names.size());
   for (const std::string_view name : names) {
     const std::optional<HashField> field = hash.field(name);
@@ -66,22 +74,26 @@ void hexpire(Call& call) {
     } else {
       const bool lives = give_expiry(call, hash, name, field->value, options.expiry);
       call.reply.integer(lives ? 1 : kFieldIsRemoved);
+      event = lives ? "hexpire" : "hexpired";
     }
   }
-  hash.store_fields();
+  store_and_notify(call, hash, event);
 }
 
 // Like Valkey, this and httl() take any word for FIELDS.
 void hpersist(Call& call) {
   const Elements names = named_fields(call, 2);
   Dictionary hash(call, 1, ValueType::kHash);
+  const char* event = nullptr;
   call.reply.array(names.size());
   for (const std::string_view name : names) {
     const std::optional<HashField> field = hash.field(name);
     call.reply.integer(!field ? kNoField : field->expiry_ms == 0 ? kNoLifetime : 1);
-    if (field && field->expiry_ms != 0) hash.set_field(name, HashField{field->value});
+    if (!field || field->expiry_ms == 0) continue;
+    hash.set_field(name, HashField{field->value});
+    event = "hpersist";
   }
-  hash.store_fields();
+  store_and_notify(call, hash, event);
 }
 
 void httl(Call& call) {
@@ -115,10 +127,20 @@ void hsetex(Call& call) {
     is_met &= options.of_fields == (hash.field(pairs[i]) ? kPresent : kAbsent);
   call.reply.integer(is_met ? 1 : 0);
   if (!is_met) return;
-  if (expiry.is_never()) return void(hash.put(pairs, options.unit == "KEEPTTL"));
+  if (expiry.is_never()) {
+    hash.put(pairs, options.unit == "KEEPTTL");
+    return call.notify(1, "hset");
+  }
+  bool lives = true;
   for (size_t i = 0; i < pairs.size(); i += 2)
-    give_expiry(call, hash, pairs[i], pairs[i + 1], expiry);
-  hash.store_fields();
+    lives = give_expiry(call, hash, pairs[i], pairs[i + 1], expiry);
+  // The hash is there for these, also if it is gone in the end.
+  if (call.notifies()) {
+    Key& key = call.key(1);
+    if (!std::exchange(key.was_there, true)) call.keyspace.notified.add(key.name, "new");
+    for (const char* const event : {"hset", "hexpire"}) call.keyspace.notified.add(key.name, event);
+  }
+  store_and_notify(call, hash, lives ? nullptr : "hexpired");
 }
 
 void hgetex(Call& call) {
@@ -128,14 +150,16 @@ void hgetex(Call& call) {
   const Elements names = named_fields(call, at);
   Dictionary hash(call, 1, ValueType::kHash);
   const Expiry expiry = options.expiry(call);
+  const char* event = nullptr;
   call.reply.array(names.size());
   for (const std::string_view name : names) {
     const std::optional<HashField> field = hash.field(name);
     field ? call.show(field->value) : call.reply.null();
-    if (field && !options.unit.empty() && (field->expiry_ms != 0 || !expiry.is_never()))
-      give_expiry(call, hash, name, field->value, expiry);
+    if (!field || options.unit.empty() || (field->expiry_ms == 0 && expiry.is_never())) continue;
+    const bool lives = give_expiry(call, hash, name, field->value, expiry);
+    event = expiry.is_never() ? "hpersist" : lives ? "hexpire" : "hexpired";
   }
-  hash.store_fields();
+  store_and_notify(call, hash, event);
 }
 
 void hgetdel(Call& call) {
@@ -143,13 +167,15 @@ void hgetdel(Call& call) {
   if (!call.is(2, "FIELDS")) return call.fail(kSyntaxError);
   const Elements names = named_fields(call, 2);
   Dictionary hash(call, 1, ValueType::kHash);
+  const char* event = nullptr;
   call.reply.array(names.size());
   for (const std::string_view name : names) {
     const std::optional<HashField> field = hash.field(name);
     field ? call.show(field->value) : call.reply.null();
+    if (field) event = "hdel";
     hash.set_field(name, std::nullopt);
   }
-  hash.store_fields();
+  store_and_notify(call, hash, event);
 }
 
 }  // namespace torc::node::commands
