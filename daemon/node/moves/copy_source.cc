@@ -108,7 +108,7 @@ bool CopySource::on_read(Session& session, storage::StorageResult& result) {
   disk_.note_read(request.partitions(0), result.status, false);
   pb::Envelope message;
   pb::CopyReply& reply = *message.mutable_copy_reply() = reply_to(request, result);
-  if (reply.status() == pb::CopyReply::FAILED && !is_known) {
+  if (!result.status.ok() && result.status.code() != StatusCode::kBusy && !is_known) {
     runtime_.env.log(LogLevel::kError,
                      "data that moves away cannot be read: " + result.status.message());
   }
