@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "daemon/node/values/key_events.h"
 #include "tests/sim/atomic_workload.h"
 #include "tests/sim/attrition.h"
 #include "tests/sim/causal_workload.h"
@@ -126,7 +127,16 @@ class Run {
     });
   }
 
+  // With them, writes take other ways: none is blind, and each expiry is written.
+  void maybe_turn_notifications_on() {
+    if (!cluster_.random().fork("notifications").chance(150'000) || !cluster_.node(0).running())
+      return;
+    cluster_.submit(0, node::NotificationsRequest{node::parse_event_classes("AKEnm")},
+                    [](const node::Reply*) {});
+  }
+
   void work() {
+    maybe_turn_notifications_on();
     workload_.start();
     if (attrition_) causal_.expect_attrition([this] { return attrition_->figures().destroyed; });
     causal_.start();

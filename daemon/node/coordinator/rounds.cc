@@ -118,10 +118,7 @@ void Rounds::release(Row& row) {
 }
 
 void Rounds::notice(Row& row) {
-  for_each_of(row.round.reachable(), [&](uint32_t owner) {
-    context_.links.send(row.round.link(owner), row.round.epoch(),
-                        {.time = row.ballot.hlc, .verb = Verb::kNotice}, row.key);
-  });
+  send_lease(row, Verb::kNotice);
   row.locked = 0;
 }
 

@@ -174,7 +174,7 @@ class Rounds final : public Part {
   void close(Row& row);
   // Also ends its lock. It can be asked anew.
   void release(Row& row);
-  // Tells all owners that its intent has committed, which ends the lock.
+  // Tells the owners of its lock that its intent has committed, which ends that.
   void notice(Row& row);
   // Releases and removes the rows from this one on.
   void truncate(size_t size);
