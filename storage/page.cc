@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "storage/causal.h"
+#include "storage/field_lifetimes.h"
 #include "storage/placed_keys.h"
 #include "storage/visit_records.h"
 
@@ -25,11 +26,14 @@ std::string encode_outline(RecordView record) {
 }
 
 // Only a comparison needs the log of writes, which is most of a tombstone.
-void add_outline(PageKeys& keys, const StoredRecord& stored, bool keeps_log) {
+void add_outline(PageKeys& keys, const StoredRecord& stored, const ReadPage& request) {
   RecordView record = stored.record;
-  if (!keeps_log && !record.old) record.log = {};
+  if (request.now_ms != 0 && !record.old) record.log = {};
+  if (request.shows_first_expiry && !record.old)
+    record.expiry_ms = first_expiry(record.expiry_ms, record.type, record.value);
   const bool is_head = !record.old && !record.is_shed && record.causal.empty() &&
-                       record.log.size() == stored.record.log.size();
+                       record.log.size() == stored.record.log.size() &&
+                       record.expiry_ms == stored.record.expiry_ms;
   if (!is_head) return keys.add(stored.key.key, encode_outline(record));
   keys.add(stored.key.key, stored.encoded.substr(0, stored.encoded.size() - record.value.size()));
 }
@@ -53,7 +57,7 @@ Result<ReadPageResult> read_page(Engine& engine, const ReadPage& request) {
       return false;
     }
     counted += request.now_ms == 0 || stored.record.is_live(request.now_ms);
-    add_outline(page.keys, stored, request.now_ms == 0);
+    add_outline(page.keys, stored, request);
     page.is_cut = page.keys.bytes() >= kPositionBytesMax;
     return !page.is_cut;
   };

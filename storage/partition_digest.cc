@@ -57,7 +57,10 @@ void PartitionDigest::add(uint32_t position, std::string_view engine_key, std::s
     const tree::Lifetimes lifetimes = lifetimes_of(record);
     const uint64_t due_ms = lifetimes.ended != 0 ? 1 : lifetimes.first_ms;
     first_expiry_ms = std::min(first_expiry_ms, due_ms);
-    if (due_ms <= now_ms) note_leftover(leftovers, std::string(key), record.version.hlc);
+    // The others are named by later digests.
+    constexpr size_t kNamedMax = 1024;
+    if (due_ms <= now_ms && leftovers.size() < kNamedMax)
+      note_leftover(leftovers, std::string(key), record.version.hlc);
   }
   if (is_garbage(record, mark)) {
     leaf.garbage += hash;

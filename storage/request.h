@@ -124,6 +124,7 @@ struct ReadPage {
   std::optional<std::string> after{};  // a key at `from`: the page begins behind it
   uint64_t now_ms = 0;  // if given, only keys that live at this time count for `keys_max`
   std::optional<Database> database{};  // if given, the keys of others may be left out
+  bool shows_first_expiry = false;     // as the expiry of a hash, also that of a field
 };
 struct ReadPageResult {
   PageKeys keys;

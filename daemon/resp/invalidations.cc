@@ -50,7 +50,7 @@ std::string Invalidations::text_of(const pb::Invalidation& invalidation) const {
   ReplyWriter writer(text, connection_.protocol);
   writer.push(is_resp2 ? 3 : 2);
   if (is_resp2) writer.bulk("message");
-  writer.bulk(is_resp2 ? "__redis__:invalidate" : "invalidate");
+  writer.bulk(is_resp2 ? kInvalidationChannel : std::string_view("invalidate"));
   keys.empty() ? writer.null() : writer.array(keys.size());
   for (const std::string_view key : keys) writer.bulk(key);
   return text;

@@ -7,6 +7,7 @@
 
 #include "daemon/node/values/key_events.h"
 #include "daemon/resp/commands/handlers.h"
+#include "daemon/resp/tracking.h"
 #include "daemon/resp/wire.h"
 
 namespace torc::resp {
@@ -138,8 +139,9 @@ bool is_permitted(const User& user, const Command& command, const Arguments& arg
     if (command.group == "pubsub" && node::is_reserved_channel(arguments[i])) continue;
     if (node::any_matches(user.keys, arguments[i], steps)) continue;
     // Its subscriber hears only of its user's keys.
-    if (command.name == "SUBSCRIBE" && (arguments[i].starts_with(node::kKeyspacePrefix) ||
-                                        arguments[i].starts_with(node::kKeyeventPrefix))) {
+    if (command.name == "SUBSCRIBE" &&
+        (arguments[i].starts_with(node::kKeyspacePrefix) ||
+         arguments[i].starts_with(node::kKeyeventPrefix) || arguments[i] == kInvalidationChannel)) {
       continue;
     }
     answer_error("NOPERM user '" + user.name + "' may not use the " +

@@ -33,7 +33,10 @@ Need need_of(const node::Request& request, Budget& budget) {
     return {&budget.scans, kListBytes};
   // One can take a tenth of a second at a stretch.
   if (is_one_of<node::PlanRequest>(request)) return {&budget.reports, budget.reports.limit()};
-  if (is_one_of<node::ClientsRequest>(request)) return {&budget.surveys, budget.surveys.limit()};
+  if (const auto* const clients = std::get_if<node::ClientsRequest>(&request);
+      clients != nullptr && clients->order.verb() == pb::ClientsOrder::LIST) {
+    return {&budget.surveys, budget.surveys.limit()};
+  }
   const auto* const script = std::get_if<node::ScriptRequest>(&request);
   using enum node::ScriptRequest::Verb;
   if (script != nullptr &&

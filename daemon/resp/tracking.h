@@ -6,8 +6,12 @@
 #include <cstdint>
 #include <set>
 #include <string>
+#include <string_view>
 
 namespace torc::resp {
+
+// On which RESP2 clients get their invalidations.
+constexpr std::string_view kInvalidationChannel = "__redis__:invalidate";
 
 struct Tracking {
   enum class Mode : uint8_t { kOff, kDefault, kOptIn, kOptOut, kBroadcast };

@@ -217,6 +217,23 @@ TEST_CASE("notifications: what has expired while all daemons were down is told, 
   story.check_expired(0, seconds(150));
 }
 
+TEST_CASE("notifications: a field ends in time also if its lifetime is only on disk") {
+  for (const char* const letters : {"KA", "Kgh"}) {
+    NotificationsStory story({.nodes = 3});
+    story.call(0, request_on({"h"}, {call_step({"HSET", "h", "stays", "1", "ends", "1"}),
+                                     call_step({"HEXPIRE", "h", "4", "FIELDS", "1", "ends"})}));
+    story.configure(0, letters);
+    story.subscribe(1);
+    story.run_for(seconds(6));
+    const bool has_expiry = letters == std::string_view("KA");
+    CHECK(story.events[1]["h"].size() == (has_expiry ? 1 : 0));
+    story.call(2, call_request({"HDEL", "h", "stays"}));
+    story.run_for(milliseconds(100));
+    CHECK(story.events[1]["h"] ==
+          (has_expiry ? Words{"hexpired", "hdel", "del"} : Words{"hdel", "del"}));
+  }
+}
+
 TEST_CASE("notifications: the new owner of a key tells of its end") {
   NotificationsStory story({.spares = 1, .replication = 1});
   story.configure(0, "Kx");

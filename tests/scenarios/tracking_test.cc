@@ -157,7 +157,15 @@ TEST_CASE("tracking: expiry and flushes invalidate") {
   CHECK(story.told_within(milliseconds(50)) == Words{"(all)"});
 }
 
-TEST_CASE("tracking: so does the expiry of a field") {
+TEST_CASE("tracking: the setting of notifications invalidates nothing") {
+  TrackingStory story;
+  REQUIRE(story.set(1, "k", "v") == "OK");
+  story.cache("k");
+  REQUIRE(heard(story.call(1, node::NotificationsRequest{0})) == "OK");
+  CHECK(story.told_within(kPromise).empty());
+}
+
+TEST_CASE("tracking: the expiry of a field invalidates") {
   TrackingStory story;
   story.call(1, request_on({"hash"}, {call_step({"HSET", "hash", "f", "v", "g", "v"}),
                                       call_step({"HEXPIRE", "hash", "3", "FIELDS", "1", "f"})}));

@@ -39,8 +39,8 @@ NotifiedKey add_notified(const KeyRun& key, EventClasses classes, Outcome& outco
   if (!is_changed(key)) return added;
   named.set_version(key.ballot.hlc);
   named.set_previous(last_write_of(key.base.view()));
-  if (key.has_lost_fields) added.add(event_number("hexpired by time"));
-  if (key.has_expired && !key.has_lost_fields) added.add(event_number("expired"));
+  if (key.notifies_end() && (classes & kExpiredEvents) != 0)
+    added.add(event_number(key.has_lost_fields ? "hexpired by time" : "expired"));
   if (key.has_expired && key.has_lost_fields && (classes & event_class('g')) != 0)
     added.add(event_number("del"));
   return added;

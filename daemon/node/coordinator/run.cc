@@ -85,8 +85,8 @@ void Run::run(std::span<const Command> commands, PageSet& pages, bool may_take_l
   error.reset();
   notified.events.clear();
   // It takes an outcome to carry the event, and a place in the key's log to make it once.
-  notifies_expiry = (notified.classes & kExpiredEvents) != 0 && !commands.empty() &&
-                    commands.front().as<HealRequest>() == nullptr;
+  notifies_expiry =
+      notified.classes != 0 && !commands.empty() && commands.front().as<HealRequest>() == nullptr;
   const bool are_transactions = !commands.empty() && commands.front().transaction() != nullptr;
   if (are_transactions && !may_take_long && needs_thread(commands, *this)) {
     need = Need::kThread;

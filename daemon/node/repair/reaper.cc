@@ -11,7 +11,8 @@ namespace torc::node {
 
 void Reaper::on_view_changed() {
   const ClusterView& view = *cluster_.view;
-  const bool is_on = (in_effect(view.event_classes()) & kExpiredEvents) != 0;
+  // A hash that loses its last field has the event `del`.
+  const bool is_on = (in_effect(view.event_classes()) & (kExpiredEvents | event_class('g'))) != 0;
   if (grace_until_ == kNever) grace_until_ = runtime_.now.at + (is_on ? kGrace : Duration());
   if (!is_on) {
     if (timer_ == 0) return;
@@ -137,6 +138,7 @@ void Reaper::read_next() {
     reading_from_ = *std::exchange(unread, kAllRead);
     // With a time it passes over the pages of collections.
     reading_ = storage::ReadPage{next_partition_, 0, kPageKeys, kPageBytes, std::nullopt, 1};
+    reading_->shows_first_expiry = true;
     return runtime_.submit(*this, 0, *reading_);
   }
 }

@@ -1,4 +1,4 @@
-// Reaper: while `expired` is notified, has the end of each value of this owner written when it is
+// Reaper: while ends are notified, has the end of each value of this owner written when it is
 // due. The coordinator that writes it makes the event, so there is one however many owners try; the
 // later owners wait a little, and mostly find it done. It keeps the nearest expiries in memory: it
 // is told of each store, and reads a partition when that may have others. Driven by its Node.

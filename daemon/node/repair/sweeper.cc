@@ -59,11 +59,25 @@ void Sweeper::sweep_next() {
     }
     const std::string& key = leftover_.emplace(next->first);
     if (storage::is_page_key(key)) return sweep_generations(leftovers, old);
+    if (!storage::is_decision_key(key)) return rewrite_keys(leftovers, old);
     swept_.push_back(key);
-    return storage::is_decision_key(key) ? finish_decision(key) : run({rewrite(key)});
+    return finish_decision(key);
   }
   is_due_ = false;
   if (!found_.empty()) look_later();
+}
+
+void Sweeper::rewrite_keys(const storage::Leftovers& leftovers, uint64_t old) {
+  std::vector<Task> tasks;
+  for (auto at = leftovers.find(*leftover_); at != leftovers.end(); ++at) {
+    const auto& [key, hlc] = *at;
+    if (storage::is_page_key(key) || storage::is_decision_key(key)) break;
+    leftover_ = key;
+    if (hlc <= old) tasks.push_back({rewrite(swept_.emplace_back(key))});
+  }
+  run_all(std::move(tasks), {});
+  ++running_;
+  go_on();
 }
 
 void Sweeper::finish_decision(const std::string& key) {

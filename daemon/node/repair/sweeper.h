@@ -35,6 +35,8 @@ class Sweeper final : public Part {
 
   void look_later();
   void sweep_next();
+  // The old ones from `leftover_` on, up to the next decision or page.
+  void rewrite_keys(const storage::Leftovers& leftovers, uint64_t old);
   void finish_decision(const std::string& key);
   // All old ones of the partition together, since it is read whole to find their pages.
   void sweep_generations(const storage::Leftovers& leftovers, uint64_t old);

@@ -45,6 +45,7 @@ Tracker::Tracker(Runtime& runtime, const ClusterState& cluster, const ExpiryCloc
       recent_(kRecentSlots),
       invalidated_at_(runtime.now.at),
       ready_at_(runtime.now.at + 5 * kTick) {
+  if (cluster.view) layout_and_flush_ = {cluster.view->layout_epoch(), cluster.view->last_flush()};
   runtime_.reply_hook = std::bind_front(&Tracker::on_reply, this);
   timer_ = runtime_.deadlines.set(runtime_.now.at, *this, 0);
 }
@@ -204,8 +205,10 @@ void Tracker::on_event(Feeds::Event event) {
   if (event == Feeds::Event::kLost) invalidate_all();
 }
 
+// An epoch that only sets the classes of notifications changes no key and no owner.
 void Tracker::on_view_changed() {
-  invalidate_all();
+  const std::pair state(cluster_.view->layout_epoch(), cluster_.view->last_flush());
+  if (std::exchange(layout_and_flush_, state) != state) invalidate_all();
 }
 
 void Tracker::on_deadline(uint64_t /*cookie*/) {

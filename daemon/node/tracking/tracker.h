@@ -109,6 +109,7 @@ class Tracker final : public Part {
   Instant invalidated_at_;           // everything
   Instant ready_at_;                 // clients wait no longer for the owners to be heard
   std::vector<RequestId> starting_;  // that wait for it
+  std::pair<uint64_t, uint64_t> layout_and_flush_{};  // the epochs of the view
   Deadlines::Handle timer_ = 0;
 };
 

@@ -191,6 +191,7 @@ def rights():
     client.ask("SET", "app:1", "1")
     expect("only its keys", [*map(message_at, listeners)], [("__keyevent@0__:set", "app:1"), ("__keyspace@0__:app:1", "set")])
     app = connect(TORC[0], "app")
+    subscriber(TORC[0], "SUBSCRIBE", "__redis__:invalidate", user="app")
     expect("it forges none", app.ask("PUBLISH", "__keyevent@0__:set", "app:1").is_error(b"NOPERM"), True)
     expect("it sets nothing", app.ask("CONFIG", "SET", SETTING, "").is_error(b"NOPERM"), True)
 
