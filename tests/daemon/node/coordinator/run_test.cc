@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "daemon/node/base/key_log.h"
+#include "storage/decision.h"
 #include "storage/hlc.h"
 #include "tests/sim/calls.h"
 
@@ -73,16 +74,26 @@ struct Attempted {
   KeyRun& facts = done.keys.front();
 };
 
-TEST_CASE("run: a commit behind a fence in the same batch is aborted") {
-  Command commit = set("keys");
-  commit.commits = kBefore.hlc;
-  Attempted alone;
-  alone.run({commit});
-  CHECK_FALSE(alone.reply<PutReply>(0).existed);
-  Attempted fenced;
-  fenced.run({rewrite("k", Command::Rewrite::kFence), commit});
-  CHECK_FALSE(fenced.reply<GetReply>(0).found);
-  CHECK(fenced.reply<PutReply>(1).existed);
+TEST_CASE("run: a decision is made once, and a fence is an abort") {
+  const std::string name = storage::decision_key(3, kBefore);
+  const auto verdict_on = [&](const RecordView& record, bool commits, const std::string& keys) {
+    Attempted decision(record);
+    decision.facts.name = name;
+    decision.run({proposal({name, commits, keys})});
+    return decision.reply<IntegerReply>(0).value;
+  };
+  const std::string log = KeyLog().encode(kBefore, false);
+  const std::string list = std::string(storage::kUndecidedMark) + "keys";
+  const RecordView undecided{.version = kBefore, .value = list, .log = log};
+  CHECK(verdict_on(undecided, true, "") == DecideRequest::kCommitted);
+  CHECK(verdict_on(undecided, false, "") == DecideRequest::kAborted);
+  CHECK(verdict_on({}, true, "keys") == DecideRequest::kCommitted);
+  CHECK(verdict_on({.version = kBefore, .tombstone = true, .log = log}, true, "keys") ==
+        DecideRequest::kAborted);
+  CHECK(verdict_on({.version = kBefore, .value = "keys"}, false, "") == DecideRequest::kCommitted);
+  // A commit that its coordinator has deleted.
+  CHECK(verdict_on({.version = kBefore, .tombstone = true}, false, "") ==
+        DecideRequest::kCommitted);
 }
 
 TEST_CASE("run: commands run in order and make one record; reads count as the first") {
