@@ -28,7 +28,7 @@ constexpr const char* kCount = R"(
   end)";
 
 struct NotificationsStory : MoveStory {
-  explicit NotificationsStory(ClusterOptions options) : MoveStory(options) {
+  explicit NotificationsStory(const ClusterOptions& options) : MoveStory(options) {
     begin(options.nodes, 0);
     on_message = [this](size_t node, uint32_t, const node::MessageReply& message) {
       const std::string& key = message.publication->key();

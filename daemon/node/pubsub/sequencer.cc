@@ -14,7 +14,7 @@ void Sequencer::add(Events events, Instant now) {
     old_ = std::exchange(young_, {.began = now});
   }
   Waiting arrived{std::move(events), now + kPatience};
-  if (!must_wait(arrived)) return deliver_chain(std::move(arrived.events));
+  if (!must_wait(arrived)) return deliver_chain(arrived.events);
   for (const pb::KeyEvents::Key& key : arrived.events->keys())
     arrived.version = std::max(arrived.version, key.version());
   waiting_bytes_ += arrived.bytes = arrived.events->SpaceUsedLong() + sizeof arrived;
@@ -54,7 +54,7 @@ bool Sequencer::must_wait(Waiting& waiting) const {
   return false;
 }
 
-void Sequencer::deliver_chain(Events events) {
+void Sequencer::deliver_chain(const Events& events) {
   std::vector<Id> woken;
   deliver(*events, woken);
   for (size_t i = 0; i < woken.size(); ++i) {

@@ -61,7 +61,7 @@ class Sequencer {
   // Moves on to the first key that it has to wait for. False: there is none.
   bool must_wait(Waiting& waiting) const;
   // And then all that have waited only for it.
-  void deliver_chain(Events events);
+  void deliver_chain(const Events& events);
   void deliver(const pb::KeyEvents& events, std::vector<Id>& woken);
   Events take(Id id);
 

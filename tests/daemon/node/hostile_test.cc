@@ -202,7 +202,7 @@ TEST_CASE("hostile: a batch is served up to its first entry that cannot be one")
   for (size_t bytes = 1; bytes < whole.size(); ++bytes) broken.push_back(whole.substr(0, bytes));
   constexpr auto kLongKey = static_cast<uint32_t>(kStoredKeyBytesMax + 1);
   for (const std::string& entry : {
-           bytes_of({.round = 2, .verb = Verb{10}}, ""),
+           bytes_of({.round = 2, .verb = Verb{12}}, ""),
            bytes_of({.round = 2, .verb = Verb{255}}, ""),
            bytes_of({.round = 2, .wanted = storage::Wanted{3}}, ""),
            bytes_of({.round = 2, .key_bytes = UINT32_MAX}, "k"),
