@@ -123,6 +123,7 @@ Outcome Draft::run(const Command& command) {
   if (command.as<GetRequest>() != nullptr) {
     if (command.rewrite != Command::Rewrite::kNone) {
       must_store_ |= key_.had_lock || command.rewrite == Command::Rewrite::kFence;
+      if (record_.type == ValueType::kHash) need_value();  // its head tells of no fields
       checkpoint();
       end_fields();
       apply_dead_log();
