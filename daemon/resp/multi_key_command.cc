@@ -18,6 +18,9 @@ namespace {
 
 // Of a million single keys some are named at a time, or all clients would wait.
 constexpr size_t kSinglesAtOnce = 1024;
+// Below the limits of a transaction, so that a bulk load or deletion holds no key for long.
+constexpr size_t kStepKeysMax = 100'000;
+constexpr size_t kStepKeyBytesMax = 8 << 20;
 
 // Of a key that is named several times, only the last value is written. Weak writes to one key run
 // one after another, so a thousand of them would take a thousand syncs. The keys are sorted, since
@@ -65,7 +68,7 @@ void MultiKeyCommand::begin(Verb verb, const Arguments& arguments, const Connect
   words_ = arguments.size();
   keys_ = (words_ - 1) / stride();
   next_word_ = 1;
-  step_size_ = is_weak(level_) ? 1 : node::TransactionRequest::kKeysMax;
+  step_size_ = is_weak(level_) ? 1 : kStepKeysMax;
   step_keys_ = next_single_ = 0;
   singles_.clear();
   if (singles_.capacity() > kSinglesAtOnce) singles_.shrink_to_fit();
@@ -102,7 +105,7 @@ size_t MultiKeyCommand::end_of_step(const Arguments& arguments) const {
   for (size_t i = next_word_; i < last; i += stride()) {
     key_bytes += arguments[i].size();
     if (verb_ == Verb::kSet) value_bytes += arguments[i + 1].size();
-    if (key_bytes > Limits::kKeyBytesMax || key_bytes + value_bytes > Limits::kBytesMax) return i;
+    if (key_bytes > kStepKeyBytesMax || key_bytes + value_bytes > Limits::kBytesMax) return i;
   }
   return last;
 }

@@ -25,7 +25,7 @@ struct StepFacts {
 };
 
 struct Transaction {
-  static constexpr size_t kStepsMax = node::TransactionRequest::kKeysMax;
+  static constexpr size_t kStepsMax = 100'000;
   static constexpr size_t kQuestionsMax = 16;
   static constexpr size_t kBytesMax =
       node::TransactionRequest::kBytesMax;  // of all values together

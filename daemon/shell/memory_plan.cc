@@ -14,6 +14,7 @@ constexpr size_t kBufferBytes = 128 * kMib;
 // What the buffers may hold beside the longest backlog.
 constexpr size_t kSpareBytes = 16 * kMib;
 constexpr size_t kThreadBytes = 384 * kMib;
+constexpr size_t kTransactionKeyBytes = 2000;  // at its coordinator
 constexpr size_t kFrameBytes = 48 * kMib;
 
 }  // namespace
@@ -42,6 +43,7 @@ size_t plan_memory(size_t bytes, EventLoopConfig& loop, storage::StoreMemory& st
   loop.node.permit_bytes = std::min(loop.node.permit_bytes, share(2));
   loop.node.offered_bytes_max = std::min(loop.node.offered_bytes_max, share(13));
   loop.node.replica_bytes_max = share(4);
+  loop.node.transaction_keys_max = share(20) / kTransactionKeyBytes;
   loop.node.page_cache_bytes = share(4);
   loop.node.tracking_bytes_max = share(2);
 

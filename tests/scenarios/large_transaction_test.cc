@@ -102,6 +102,51 @@ TEST_CASE("large transactions: one that aborts undoes its own writes, and no oth
   }
 }
 
+TEST_CASE("large transactions: they take turns in little memory, and one beyond it is refused") {
+  Story story(ClusterOptions{.nodes = 3, .transaction_keys_max = 3000});
+  story.form();
+  const auto keys = [](const char* prefix, int count) {
+    Words names;
+    for (int i = 0; i < count; ++i) names.push_back(prefix + std::to_string(i));
+    return names;
+  };
+  size_t served = 0;
+  for (const char* const prefix : {"a", "b", "c"})
+    story.submit(0, set_all(keys(prefix, 2000), "v"),
+                 [&](auto* reply) { served += is_served(reply); });
+  story.run_for(seconds(3));
+  CHECK(served == 3);
+  const auto refusal = std::get<node::ErrorReply>(*story.call(0, set_all(keys("d", 3001), "v")));
+  CHECK(refusal.code == node::ErrorReply::kTooBig);
+  CHECK(refusal.message.contains("--memory"));
+  CHECK(story.read(1, "d0") == "(nothing)");
+}
+
+TEST_CASE("large transactions: commands on their keys wait as long as they run") {
+  LargeStory story;
+  Words keys;
+  for (int i = 0; i < 30'000; ++i) keys.push_back("k" + std::to_string(i));
+  // So it takes longer than a request may.
+  for (size_t i = 0; i < story.size(); ++i)
+    story.node(i).disk().config().sync_min = story.node(i).disk().config().sync_max =
+        milliseconds(100);
+  const Instant began = story.now();
+  std::optional<bool> is_done;
+  story.submit(0, set_all(keys, "1"), [&](auto* reply) { is_done = is_served(reply); });
+  story.run_for(milliseconds(200));
+  std::vector<bool> served;
+  for (size_t n = 0; n < 12; ++n) {
+    story.submit(n % 3, n % 2 == 0 ? call_request({"INCR", "k9999"}) : set_all({"k9998", "x"}, "2"),
+                 [&](auto* reply) { served.push_back(is_served(reply)); });
+    story.run_for(milliseconds(10));
+  }
+  REQUIRE(story.run_until([&] { return served.size() == 12; }, seconds(30)));
+  CHECK(story.now() - began > Cluster::kRequestTimeout);
+  CHECK(is_done == true);
+  CHECK(served == std::vector(12, true));
+  CHECK(story.read(1, "k9999") == "7");
+}
+
 TEST_CASE("large transactions: none starves beside SETs and small ones on its keys") {
   LargeStory story;
   Words keys;

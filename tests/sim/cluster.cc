@@ -37,6 +37,7 @@ node::NodeConfig node_config(const ClusterOptions& options, size_t i) {
   config.piece_bytes = options.piece_bytes;
   config.promise_slots = options.promise_slots;
   config.tree = options.tree;
+  config.transaction_keys_max = options.transaction_keys_max;
   config.page_cache_bytes = options.page_cache_bytes;
   config.permit_bytes = options.permit_bytes;
   config.copy_block_bytes = options.copy_block_bytes;

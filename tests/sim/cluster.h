@@ -42,6 +42,7 @@ struct ClusterOptions {
   size_t permit_bytes = node::NodeConfig().permit_bytes;
   size_t promise_slots = 1024;
   storage::TreeLimits tree = storage::TreeLimits::tiny();
+  size_t transaction_keys_max = node::NodeConfig().transaction_keys_max;
   size_t page_cache_bytes = node::NodeConfig().page_cache_bytes;
   membership::GossipConfig gossip{};
   DiskConfig disk{};

@@ -48,7 +48,7 @@ std::string describe(const pb::Envelope& message) {
   constexpr std::array kVerbs{"read",        "ask",   "renew",  "release", "notice", "check",
                               "is replaced", "store", "intend", "settle",  "weak",   "repair"};
   constexpr std::array kStatuses{"ok",    "refused",   "must read", "held",
-                                 "later", "disk full", "failed"};
+                                 "later", "disk full", "waits",     "failed"};
   if (!message.has_batch() && !message.has_batch_reply()) return message.ShortDebugString();
   std::string text = Address::from_bytes(message.sender()).to_string() + " epoch " +
                      std::to_string(message.batch().epoch() + message.batch_reply().epoch());

@@ -31,8 +31,8 @@ using RoundId = uint64_t;
 enum class Verb : uint8_t {
   kRead,
   kAsk,         // for a promise, and what is stored
-  kRenew,       // the lock of a promise; not answered
-  kRelease,     // likewise
+  kRenew,       // all locks of a ballot, so it has no key; not answered
+  kRelease,     // one lock; not answered
   kNotice,      // releases: the intent of this ballot has committed; not answered
   kCheck,       // releases, and is refused if a store would be
   kIsReplaced,  // is refused unless there was a notice of a later intent
@@ -63,7 +63,8 @@ struct RequestHead {
   Verb verb = Verb::kRead;
   storage::Wanted wanted = storage::Wanted::kWhole;  // kIfTyped: a blind write asks
   uint8_t may_retry = 0;  // kAsk: should its store be refused, it needs the log of the key
-  uint8_t holds = 0;      // kAsk: its lock stops reads, too; kRead: such a hold stops it
+  // kAsk: its lock stops reads, too; kRead: such a hold stops it; kRenew: its command runs long.
+  uint8_t holds = 0;
   uint8_t gives_way = 0;  // kAsk: it waits for no lock
   // kStore, kSettle, kCheck: it ends a write that has asked before a flush, and counts as before
   // it.
@@ -79,6 +80,7 @@ struct ReplyHead {
     kHeld,      // an ask that gives way would have to wait; a read has met a hold that has lapsed
     kLater,     // nothing was done: the epochs differ, the disk is in doubt, or a queue is full
     kDiskFull,
+    kWaits,   // an ask, for the lock of a command that runs long; its answer follows
     kFailed,  // storage has, or the entry is invalid
   };
   RoundId round = 0;

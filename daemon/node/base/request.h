@@ -168,9 +168,9 @@ struct AtomicRequest {
 
 // The same on several keys, or on none (coordinator/README.md). Answered by an AtomicReply.
 struct TransactionRequest {
-  static constexpr size_t kKeysMax = 100'000;
-  static constexpr size_t kKeyBytesMax = 8 << 20;  // of all keys
-  static constexpr size_t kBytesMax = 64 << 20;    // of the values that it reads, or writes
+  static constexpr size_t kKeysMax = 1'000'000;     // fewer with little memory (NodeConfig)
+  static constexpr size_t kKeyBytesMax = 64 << 20;  // of all keys
+  static constexpr size_t kBytesMax = 64 << 20;     // of the values that it reads, or writes
 
   struct Key {
     std::string name;

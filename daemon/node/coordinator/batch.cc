@@ -36,8 +36,8 @@ void Batch::start() {
 }
 
 Task<> Batch::go() {
-  set_terms();
   if (past.pause != Duration()) co_await rounds_.pause(std::exchange(past.pause, {}));
+  set_terms();
   if (is_heal() && mode == Mode::kRead) co_await heal();
   while (!commands.empty()) {
     co_await ask();

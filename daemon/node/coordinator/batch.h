@@ -49,7 +49,10 @@ class Batch {
   static constexpr Duration kTimePerKey = std::chrono::microseconds(200);
 
   Batch(Coordinator& coordinator, std::vector<Command> commands, Mode mode, Past past);
-  ~Batch() { context_.transaction_bytes -= read_bytes_; }
+  ~Batch() {
+    context_.transaction_bytes -= read_bytes_;
+    context_.transaction_keys -= large_keys_;
+  }
 
   // It has its turn on all its keys.
   void start();
@@ -63,6 +66,8 @@ class Batch {
   bool is_transaction() const { return is_transaction_; }
   bool is_heal() const { return heal_ != nullptr; }
   const LookRequest* look() const { return commands.front().as<LookRequest>(); }
+  // Those that wait for it have time until then, since it runs long or waits for one that does.
+  Instant runs_long_until() const;
   bool has_begun() const { return stage_ != Stage::kWaiting; }
 
   // ---- Of the Coordinator, until it begins
@@ -139,6 +144,8 @@ class Batch {
   void forget(Row& row);
   // False: there are no new ones.
   bool add_keys_of_transactions();
+  // False: its commands have left.
+  bool has_room_for_keys(size_t keys, size_t bytes);
 
   // ---- How commands leave (batch_cut.cc). A row may be gone after any of these.
   void answer(Command& command, Outcome&& outcome);
@@ -216,6 +223,7 @@ class Batch {
   bool has_noticed_ = false;
   Duration usual_store_{};
   std::unique_ptr<ErrorReply> staging_error_;
+  size_t large_keys_ = 0;  // as the context counts them
   size_t read_bytes_ = 0;
   size_t needed_bytes_ = 0;  // of these
   Duration more_time_{};     // for many keys, or large ones

@@ -31,15 +31,17 @@ void Batch::intend(Row& row) {
   KeyRun& key = key_of(row);
   // A busy key is not resolved, so the owners that get no intents would fall behind.
   constexpr uint64_t kLagMax = storage::Hlc::from_ms(100);
-  row.is_for_all =
+  const bool is_for_all =
       !key.proofs.empty() && row.ballot.hlc / kLagMax != key.base.view().version.hlc / kLagMax;
   key.base = {};
   if (key.record.empty()) return;
-  rounds_.store(row,
-                {.time = key.alive_until,
-                 .lease_ms = key.is_intent ? lease_ms_of(rounds_.terms.lease) : uint16_t{0},
-                 .verb = key.is_intent ? Verb::kIntend : Verb::kSettle},
-                std::move(key.record));
+  RequestHead head{.time = key.alive_until, .verb = Verb::kSettle};
+  if (key.is_intent) {
+    head.verb = Verb::kIntend;
+    head.lease_ms = lease_ms_of(rounds_.terms.lease);
+  }
+  if (!key.is_intent || is_for_all) return rounds_.store(row, head, std::move(key.record));
+  rounds_.store_at_majority(row, head, std::move(key.record));
 }
 
 std::string Batch::intended_keys() const {
@@ -64,10 +66,11 @@ Task<> Batch::commit_at_once() {
     // Whoever decides takes a higher ballot, so this one is the first, and needs no promise. Its
     // version is just below that of the commit.
     const storage::Version version{rows_.front().ballot.hlc, {}};
-    rounds_.store(row, {.verb = Verb::kIntend},
-                  storage::encode({.version = version,
-                                   .value = std::string(storage::kUndecidedMark) + intended_keys(),
-                                   .log = KeyLog().encode(version, false)}));
+    rounds_.store_at_majority(
+        row, {.verb = Verb::kIntend},
+        storage::encode({.version = version,
+                         .value = std::string(storage::kUndecidedMark) + intended_keys(),
+                         .log = KeyLog().encode(version, false)}));
   };
   co_await rounds_.each(begin, [this](Row& row, News news) {
     if (news == News::kFailed) return stop_staging(*row.error);
@@ -107,14 +110,21 @@ void Batch::stop_staging(std::optional<ErrorReply> error) {
 
 // It commits with its decision, so the keys that it has only read need no more than a check.
 Task<> Batch::commit_in_turn() {
+  constexpr size_t kListBytesMax = 32 << 20;
+  static_assert(kListBytesMax < kRecordBytesMax);
   const bool has_intents = std::ranges::any_of(run_.keys, &KeyRun::is_intent);
+  if (intended_keys().size() > kListBytesMax) {
+    co_return fail_alone(
+        {ErrorReply::kTooBig, "the keys that the transaction would write have more than " +
+                                  std::to_string(kListBytesMax >> 20) + " MiB of names"});
+  }
   const auto check = [this](Row& row) {
     rounds_.store(row, {.time = row.ballot.hlc, .verb = Verb::kCheck});
   };
   const auto begin = [&](Row& row) {
     if (commands.empty()) return;
-    // Without intents the moment is that of the last ask.
-    !has_intents&& key_of(row).record.empty() ? check(row) : intend(row);
+    if (has_intents || !key_of(row).record.empty()) return intend(row);
+    check(row);  // then the moment is that of the last ask
   };
   const auto validate = [&](Row& row) {
     if (!commands.empty() && !key_of(row).is_intent && runtime_.keeps(Rule::kValidateRead))
@@ -152,8 +162,9 @@ Task<bool> Batch::decide(bool commits) {
   };
   const auto begin = [&](Row& row) {
     if (!commits) return propose(row);
-    rounds.store(row, {.verb = has_noticed_ ? Verb::kSettle : Verb::kStore},
-                 storage::encode({.version = rows_.front().ballot, .value = keys}));
+    std::string record = storage::encode({.version = rows_.front().ballot, .value = keys});
+    if (!has_noticed_) return rounds.store(row, {.verb = Verb::kStore}, std::move(record));
+    rounds.store_at_majority(row, {.verb = Verb::kSettle}, std::move(record));
   };
   ErrorReply error = undecided_error();
   co_await rounds.each(begin, [&](Row& row, News news) {

@@ -205,9 +205,12 @@ void Batch::on_wake() {
   if (stage_ == Stage::kEnded) return;
   const Stage stage = stage_;
   const bool had_commands = !commands.empty();
+  rounds_.terms.runs_long = runs_long_until() > now();
   if (stage == Stage::kWaiting) {
     if (behind == 0 && !is_transaction_) return;
+    const Instant until = coordinator_.runs_long_before(*this);
     for (Command& command : commands) {
+      command.deadline = std::max(command.deadline, until);
       if (now() < last_begin_of(command)) continue;
       fail(command,
            {ErrorReply::kUnavailable,
@@ -289,7 +292,7 @@ ErrorReply Batch::overdue_error(const Command& command) const {
   if (stage_ == Stage::kDeciding) return undecided_error();
   if (stage_ == Stage::kResolving) return unresolved_error();
   const bool is_read = command.as<GetRequest>() != nullptr;
-  const auto open = !is_transaction_ && rows_[command.row].is_open()
+  const auto open = !is_transaction_ && !rows_.empty() && rows_[command.row].is_open()
                         ? rows_.begin() + command.row
                         : std::ranges::find_if(rows_, &Row::is_open);
   if (past.lacked_time && stage_ <= Stage::kRunning && execution_ == nullptr) {
@@ -310,8 +313,14 @@ ErrorReply Batch::overdue_error(const Command& command) const {
   return is_read || has_sent ? error : as_refusal(std::move(error));
 }
 
+Instant Batch::runs_long_until() const {
+  if (large_keys_ != 0) return now() + request_timeout(*context_.cluster.view);
+  return std::max({extended_until_, rounds_.kept_waiting_until(),
+                   execution_ != nullptr ? execution_->extended_until() : Instant()});
+}
+
 Instant Batch::extended_until() const {
-  return std::max({extended_until_, rounds_.extended_until(),
+  return std::max({extended_until_, rounds_.extended_until(), rounds_.kept_waiting_until(),
                    execution_ != nullptr ? execution_->extended_until() : Instant()});
 }
 

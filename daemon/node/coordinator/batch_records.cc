@@ -432,6 +432,10 @@ bool Batch::add_keys_of_transactions() {
   if (commands.size() > 1 || !run_.unnamed.empty()) std::ranges::sort(names);
   names.erase(std::ranges::unique(names, {}, &decltype(names)::value_type::first).begin(),
               names.end());
+  size_t key_bytes = 0;
+  for (const Row& row : rows_) key_bytes += row.key.size();
+  for (const auto& name : names) key_bytes += name.first.size();
+  if (!has_room_for_keys(rows_.size() + names.size(), key_bytes)) return true;
   if (names.size() >= Rounds::kOpenMax && !run_.unnamed.empty())
     more_time_ += names.size() * kTimePerKey;
 
@@ -439,7 +443,6 @@ bool Batch::add_keys_of_transactions() {
   std::vector<KeyRun> keys = std::exchange(run_.keys, {});
   rows_.reserve(rows.size() + names.size() + 1);  // and one for the list of them
   run_.keys.reserve(rows_.capacity());
-  size_t key_bytes = 0;
   for (size_t kept = 0, added = 0; kept < rows.size() || added < names.size();) {
     if (added == names.size() || (kept < rows.size() && rows[kept].key < names[added].first)) {
       rows_.push_back(std::move(rows[kept]));
@@ -450,18 +453,35 @@ bool Batch::add_keys_of_transactions() {
       row.is_needed = !names[added++].second;
       row.wanted = row.is_needed || locks_keys() ? storage::Wanted::kWhole : storage::Wanted::kHead;
     }
-    key_bytes += rows_.back().key.size();
   }
   if (locks_keys()) {
-    // The more keys, the dearer their renewal. Those that wait for a dead one must still have time.
+    // The more keys, the longer its turns of the loop. Those that wait for a dead one must still
+    // have time.
     rounds_.terms.lease = std::min<Duration>(
         kLeaseMax + rows_.size() * std::chrono::microseconds(25), 7 * kLeaseMax / 2);
     rounds_.keep_locks();
   }
-  if (rows_.size() > TransactionRequest::kKeysMax || key_bytes > TransactionRequest::kKeyBytesMax) {
+  return true;
+}
+
+bool Batch::has_room_for_keys(size_t keys, size_t bytes) {
+  const size_t keys_max =
+      std::min(TransactionRequest::kKeysMax, runtime_.config.transaction_keys_max);
+  if (keys > keys_max || bytes > TransactionRequest::kKeyBytesMax) {
     fail_alone({ErrorReply::kTooBig,
-                "the transaction would use more than 100,000 keys, or 8 MiB of them"});
+                "the transaction would use more than " + std::to_string(keys_max) + " keys" +
+                    (keys_max < TransactionRequest::kKeysMax ? ", which is all that --memory allows"
+                                                             : "") +
+                    ", or " + std::to_string(TransactionRequest::kKeyBytesMax >> 20) +
+                    " MiB of them"});
+    return false;
   }
+  if (keys < Rounds::kOpenMax) return true;
+  if (context_.transaction_keys - large_keys_ + keys > keys_max) {
+    try_again(kResendAfter);
+    return false;
+  }
+  context_.transaction_keys += keys - std::exchange(large_keys_, keys);
   return true;
 }
 

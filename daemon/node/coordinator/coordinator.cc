@@ -257,6 +257,13 @@ void Coordinator::leave_line(Batch& batch, size_t index) {
   } else if (line.waiting.empty()) {
     lines_.erase(at);
   } else {
+    // Else they would have no time left for their own turn.
+    if (const Instant until = batch.runs_long_until(); until > runtime_.now.at) {
+      for (Batch* const waiting : line.waiting) {
+        for (Command& command : waiting->commands)
+          command.deadline = std::max(command.deadline, until);
+      }
+    }
     line.first = line.waiting.front();
     line.waiting.pop_front();
     if (--line.first->behind == 0) make_ready(*line.first);
@@ -267,6 +274,15 @@ void Coordinator::leave_lines(Batch& batch, size_t from) {
   for (; batch.lines.size() > from; batch.lines.pop_back()) {
     if (batch.lines.back() != 0) leave_line(batch, batch.lines.size() - 1);
   }
+}
+
+Instant Coordinator::runs_long_before(const Batch& batch) const {
+  Instant until{};
+  for (const uint64_t name : batch.lines) {
+    const Batch* const first = name != 0 ? lines_.at(name).first : &batch;
+    if (first != &batch) until = std::max(until, first->runs_long_until());
+  }
+  return until;
 }
 
 void Coordinator::gather(Batch& batch) {

@@ -59,6 +59,8 @@ class Coordinator final : public Part {
   void gather(Batch& batch);
   void leave_line(Batch& batch, size_t index);
   void leave_lines(Batch& batch, size_t from);
+  // As Batch::runs_long_until(), of the first ones in its lines.
+  Instant runs_long_before(const Batch& batch) const;
   void on_answered(Command& command);
   void on_ended(Batch& batch);
   // Further transactions may soon have to wait for those that run to end.

@@ -1,6 +1,8 @@
 // What both rounds share: how a row opens and closes, its events, and the timer.
 #include "daemon/node/coordinator/rounds.h"
 
+#include <absl/container/flat_hash_set.h>
+
 #include <algorithm>
 #include <cassert>
 #include <utility>
@@ -24,7 +26,7 @@ void Rounds::begin(Row& row) {
   if (stores && row.is_asked) {
     row.round.judge_liveness();
   } else {
-    send_lease(row, Verb::kRelease);
+    unlock(row, Verb::kRelease);
     row.locked = row.were_absent = 0;
     row.is_asked = !stores;
     row.doubts = context_.doubts;
@@ -111,14 +113,14 @@ void Rounds::close(Row& row) {
 
 void Rounds::release(Row& row) {
   close(row);
-  send_lease(row, Verb::kRelease);
+  unlock(row, Verb::kRelease);
   row.locked = 0;
   row.is_asked = false;
   row.permit = {};
 }
 
 void Rounds::notice(Row& row) {
-  send_lease(row, Verb::kNotice);
+  unlock(row, Verb::kNotice);
   row.locked = 0;
 }
 
@@ -128,19 +130,34 @@ void Rounds::truncate(size_t size) {
   signal_.raise();
 }
 
-void Rounds::send_lease(const Row& row, Verb verb) {
+void Rounds::unlock(const Row& row, Verb verb) {
   for_each_of(row.locked & ~row.round.refused, [&](uint32_t owner) {
-    context_.links.send(
-        row.round.link(owner), row.round.epoch(),
-        {.time = row.ballot.hlc, .lease_ms = lease_ms_of(terms.lease), .verb = verb}, row.key);
+    context_.links.send(row.round.link(owner), row.round.epoch(),
+                        {.time = row.ballot.hlc, .verb = verb}, row.key);
   });
+}
+
+void Rounds::renew() {
+  absl::flat_hash_set<std::pair<uint64_t, uint32_t>> sent;  // ballots, and the numbers of links
+  for (const Row& row : rows) {
+    for_each_of(row.locked & ~row.round.refused, [&](uint32_t owner) {
+      Link& link = row.round.link(owner);
+      if (!sent.emplace(row.ballot.hlc, link.number).second) return;
+      context_.links.send(link, row.round.epoch(),
+                          {.time = row.ballot.hlc,
+                           .lease_ms = lease_ms_of(terms.lease),
+                           .verb = Verb::kRenew,
+                           .holds = terms.runs_long},
+                          {});
+    });
+  }
 }
 
 void Rounds::keep_locks() {
   if (renew_at_ != kNever) return;
   if (terms.lease == Duration()) {
     terms.lease = kLeaseMax;
-    for (const Row& row : rows) send_lease(row, Verb::kRenew);
+    renew();
   }
   wake_at(renew_at_ = now() + terms.lease / 4);
 }
@@ -217,6 +234,9 @@ void Rounds::on_answer(Row& row, NodeId from, const ReplyHead& head, std::string
       if (!is_asking || row.wanted != storage::Wanted::kIfTyped) return;
       row.wanted = storage::Wanted::kHead;
       return ask_again(row);
+    case ReplyHead::kWaits:
+      kept_waiting_until_ = now() + request_timeout(*context_.cluster.view);
+      return;
     case ReplyHead::kHeld:
       return touch(row, News::kBusy);
     case ReplyHead::kRefused: {
@@ -324,7 +344,7 @@ void Rounds::on_deadline(uint64_t /*cookie*/) {
   });
   if (on_wake) on_wake();
   if (now() >= renew_at_) {
-    for (const Row& row : rows) send_lease(row, Verb::kRenew);
+    renew();
     renew_at_ = now() + terms.lease / 4;
   }
   Instant next = std::min(renew_at_, now() < paused_until_ ? paused_until_ : kNever);

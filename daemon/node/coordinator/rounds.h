@@ -87,7 +87,7 @@ struct Row {
   std::string record{};
   ReplicaSet promised = 0;  // had answered the ask
   ReplicaSet holders = 0;   // have the record already
-  bool is_for_all = false;  // an intent; else for the fastest majority
+  bool is_for_all = true;   // else for the fastest majority
   bool had_value = false;   // as an owner has answered a weak deletion
 
   // ---- What a Batch notes
@@ -115,6 +115,7 @@ class Rounds final : public Part {
     bool is_shared = false;             // no row may wait for a permit
     bool has_sent = false;              // an owner may have a record: to wait beats to fail
     bool is_ordered = false;            // a retry of its store may well end in a timeout
+    bool runs_long = false;             // so those that wait for its locks get more time
     Duration lease{};                   // zero: by the usual time of a round
     uint32_t tries = 0;                 // before this one
     std::vector<uint64_t> writes{};     // as in Links: reads tell whether they are steady since
@@ -155,6 +156,8 @@ class Rounds final : public Part {
   void ask(Row& row);
   // Under the ballot of its ask, if it had one. `holders` have the record already.
   void store(Row& row, RequestHead head, std::string record = {}, ReplicaSet holders = 0);
+  // Of a record that another will replace: the other owners get it only if these are late.
+  void store_at_majority(Row& row, RequestHead head, std::string record);
   // Its ask goes on, with the answers that it had.
   void reopen(Row& row);
   // Until the result was called with so many replies, or an error. `then` gets the others.
@@ -188,6 +191,8 @@ class Rounds final : public Part {
   size_t index_of(const Row& row) const { return static_cast<size_t>(&row - rows.data()); }
   // While a large record crosses the network, the deadline begins anew.
   Instant extended_until() const { return extended_until_; }
+  // So it does while a row waits for a command that runs long.
+  Instant kept_waiting_until() const { return kept_waiting_until_; }
   // For a row that is open at its deadline.
   ErrorReply overdue_error(const Row& row) const;
 
@@ -205,6 +210,7 @@ class Rounds final : public Part {
 
   bool has_room() const { return open_ < kOpenMax && open_bytes_ < (32 << 20); }
   void begin(Row& row);
+  void begin_store(Row& row, RequestHead head, std::string&& record, ReplicaSet holders);
   bool has_enough_owners(Row& row);
   bool take_ballot(Row& row);
   // Late replies to the round before count no more.
@@ -214,7 +220,8 @@ class Rounds final : public Part {
   void begin_storing(Row& row);
   void send_ask(Row& row, ReplicaSet owners);
   void send_store(Row& row, ReplicaSet owners);
-  void send_lease(const Row& row, Verb verb);
+  void unlock(const Row& row, Verb verb);
+  void renew();
   void take_record(Row& row, uint32_t owner, const ReplyHead& head, std::string_view record,
                    const pb::BatchReply& reply);
   void fetch_from(Row& row, uint32_t owner);
@@ -236,6 +243,7 @@ class Rounds final : public Part {
   Runtime& runtime_;
   Signal signal_{context_.scheduler};
   Instant extended_until_{};
+  Instant kept_waiting_until_{};
   std::optional<uint64_t> shared_ballot_;  // while rows begin together; 0: none has taken one yet
   size_t open_ = 0;
   size_t open_bytes_ = 0;  // of the records that were sent since none was open

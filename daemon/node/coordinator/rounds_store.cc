@@ -8,6 +8,16 @@
 namespace torc::node {
 
 void Rounds::store(Row& row, RequestHead head, std::string record, ReplicaSet holders) {
+  row.is_for_all = true;
+  begin_store(row, head, std::move(record), holders);
+}
+
+void Rounds::store_at_majority(Row& row, RequestHead head, std::string record) {
+  row.is_for_all = false;
+  begin_store(row, head, std::move(record), 0);
+}
+
+void Rounds::begin_store(Row& row, RequestHead head, std::string&& record, ReplicaSet holders) {
   assert(head.verb >= Verb::kCheck && carries_record(head.verb) != record.empty());
   row.store = head;
   row.record = std::move(record);
@@ -24,8 +34,7 @@ void Rounds::begin_storing(Row& row) {
   Round& round = row.round;
   row.stage = Stage::kStoring;
   row.store.round = row.id;
-  if (row.store.verb == Verb::kIntend && !row.is_for_all) {
-    // The others get the resolved record, and the intent only if one of these is late.
+  if (!row.is_for_all) {
     const ReplicaSet first = round.fastest(row.quorum);
     send_store(row, first);
     return wake_after(
@@ -98,8 +107,8 @@ void Rounds::note_missed(const Row& row) {
   const Round& round = row.round;
   const bool is_stored = row.quorum.is_met_by(round.answered);
   const bool comes_again = !is_stored && (round.refused != 0 || is_outdated(row));
-  if (!carries_record(row.store.verb) || row.store.verb == Verb::kIntend || terms.heal != nullptr ||
-      comes_again || (round.answered == 0 && round.full != 0)) {
+  if (!carries_record(row.store.verb) || row.store.verb == Verb::kIntend || !row.is_for_all ||
+      terms.heal != nullptr || comes_again || (round.answered == 0 && round.full != 0)) {
     return;
   }
   // One that has promised a higher ballot gets that record.

@@ -26,11 +26,12 @@ Promises::Answer Promises::ask(KeyId key, const storage::Version& ballot, bool r
   } else if (ballot.hlc <= std::max(busy.promise.hlc, floor_)) {
     forget_if_idle(busy);
     return {Answer::kRefused};
-  } else if ((gives_way && busy.locked_until > now) ||
-             (holds && (busy.locked_until > now || (busy.hold && busy.stores == 0)))) {
+  } else if (const Instant end = end_of_lock(busy);
+             (gives_way && end > now) ||
+             (holds && (end > now || (busy.hold && busy.stores == 0)))) {
     return {Answer::kHeld};
-  } else if (busy.stores > 0 || busy.locked_until > now) {
-    return {.verdict = Answer::kWaits, .until = busy.stores > 0 ? kNever : busy.locked_until};
+  } else if (busy.stores > 0 || end > now) {
+    return {.verdict = Answer::kWaits, .until = busy.stores > 0 ? kNever : end};
   } else {
     busy.promise = ballot;
     busy.locked_until = until;
@@ -50,8 +51,8 @@ Promises::Answer Promises::read(KeyId key, Instant now) const {
   auto* const busy = find(key);
   if (busy == nullptr || !busy->hold) return {Answer::kGranted};
   if (busy->stores > 0) return {Answer::kWaits};
-  if (busy->locked_until <= now) return {Answer::kHeld};
-  return {.verdict = Answer::kWaits, .until = busy->locked_until};
+  const Instant end = end_of_lock(*busy);
+  return end <= now ? Answer{Answer::kHeld} : Answer{.verdict = Answer::kWaits, .until = end};
 }
 
 void Promises::end_hold(KeyId key, const storage::Version& ballot) {
@@ -74,11 +75,28 @@ bool Promises::is_steady(KeyId key, uint64_t count) const {
   return count >= writes_ || slots_[key % slot_count_].written <= count;
 }
 
-void Promises::lock_until(KeyId key, const storage::Version& ballot, Instant until) {
+void Promises::renew(const storage::Version& ballot, Instant until, bool runs_long) {
+  if (!is_idle()) renewals_[ballot] = {until, runs_long};
+}
+
+bool Promises::is_locked_for_long(KeyId key) const {
+  const Busy* const busy = find(key);
+  const auto renewal = busy != nullptr ? renewals_.find(busy->promise) : renewals_.end();
+  return renewal != renewals_.end() && renewal->second.runs_long;
+}
+
+void Promises::release(KeyId key, const storage::Version& ballot) {
   auto* const busy = find(key);
-  if (busy == nullptr || busy->promise != ballot || busy->locked_until == Instant()) return;
-  busy->locked_until = until;
+  if (busy == nullptr || busy->promise != ballot) return;
+  busy->locked_until = {};
   forget_if_idle(*busy);
+}
+
+Instant Promises::end_of_lock(const Busy& busy) const {
+  if (busy.locked_until == Instant()) return {};
+  const auto renewal = renewals_.find(busy.promise);
+  return renewal == renewals_.end() ? busy.locked_until
+                                    : std::max(busy.locked_until, renewal->second.until);
 }
 
 Promises::Passage Promises::judge_store(KeyId key, uint64_t version) const {
@@ -122,9 +140,11 @@ void Promises::end_store(KeyId key, uint64_t stored) {
 void Promises::sweep(Instant now) {
   // No request lasts so long.
   constexpr Duration kHoldMax = std::chrono::seconds(30);
-  const auto is_lapsed = [now](const Busy& busy) {
-    return busy.locked_until != Instant() && busy.locked_until <= now;
+  const auto is_lapsed = [&](const Busy& busy) {
+    return busy.locked_until != Instant() && busy.locked_until <= now &&
+           !renewals_.contains(busy.promise);
   };
+  std::erase_if(renewals_, [now](const auto& renewal) { return renewal.second.until <= now; });
   const auto is_old = [&](const Busy& busy) { return busy.hold && now - busy.held_at > kHoldMax; };
   std::vector<KeyId> due;
   for (const Busy& busy : busy_) {
@@ -140,26 +160,38 @@ void Promises::sweep(Instant now) {
   if (!is_idle()) return;
   busy_ = std::vector<Busy>();
   free_ = std::vector<uint32_t>();
+  renewals_.clear();
+  if (heads_.empty()) return;
+  heads_ = std::vector<uint32_t>();
+  for (Slot& slot : slots_) slot.busy = kNone;
 }
 
 const Promises::Busy* Promises::find(KeyId key) const {
-  uint32_t at = is_idle() ? kNone : slots_[key % slot_count_].busy;
+  uint32_t at = is_idle() ? kNone : head_of(key);
   while (at != kNone && busy_[at].key != key) at = busy_[at].next;
   return at != kNone ? &busy_[at] : nullptr;
+}
+
+// All entries are in use.
+void Promises::grow() {
+  if (busy_.size() > 2 * std::max(slot_count_, heads_.size())) {
+    heads_.assign(4 * busy_.size() + 1, kNone);
+    for (uint32_t at = 0; at < busy_.size(); ++at)
+      busy_[at].next = std::exchange(head_of(busy_[at].key), at);
+  }
+  free_.push_back(static_cast<uint32_t>(busy_.size()));
+  busy_.emplace_back();
 }
 
 Promises::Busy& Promises::make_busy(KeyId key) {
   if (Busy* const busy = find(key)) return *busy;
   if (slots_.empty()) slots_.resize(slot_count_);
-  if (free_.empty()) {
-    free_.push_back(static_cast<uint32_t>(busy_.size()));
-    busy_.emplace_back();
-  }
-  Slot& slot = slots_[key % slot_count_];
+  if (free_.empty()) grow();
+  const Slot& slot = slots_[key % slot_count_];
   const uint32_t at = free_.back();
   free_.pop_back();
   return busy_[at] = {.key = key,
-                      .next = std::exchange(slot.busy, at),
+                      .next = std::exchange(head_of(key), at),
                       .promise = {slot.key == key ? slot.promise : slot.floor, {}},
                       .read_at = slot.key == key ? slot.read_at : 0};
 }
@@ -170,7 +202,7 @@ void Promises::forget_if_idle(Busy& busy) {
   const uint64_t floor = slot.key != busy.key && keeps_floor_ ? slot.promise : 0;
   slot = {busy.key,     busy.promise.hlc, busy.read_at, std::max(slot.floor, floor),
           slot.written, slot.busy};
-  uint32_t* link = &slot.busy;
+  uint32_t* link = &head_of(busy.key);
   while (&busy_[*link] != &busy) link = &busy_[*link].next;
   free_.push_back(std::exchange(*link, busy.next));
 }

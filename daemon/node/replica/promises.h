@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -50,11 +51,14 @@ class Promises {
              bool holds = false, bool gives_way = false);
   // kHeld: the hold has lapsed.
   Answer read(KeyId key, Instant now) const;
+  // As the last renewal of its lock has told.
+  bool is_locked_for_long(KeyId key) const;
   bool has_holds() const { return holds_ > 0; }
   // No store of this ballot will come.
   void end_hold(KeyId key, const storage::Version& ballot);
-  // Changes nothing unless the ballot still has the lock. Instant(): it is released.
-  void lock_until(KeyId key, const storage::Version& ballot, Instant until);
+  // Both change only the locks that the ballot still has.
+  void renew(const storage::Version& ballot, Instant until, bool runs_long = false);
+  void release(KeyId key, const storage::Version& ballot);
 
   enum class Passage : uint8_t {
     kFree,
@@ -101,6 +105,16 @@ class Promises {
     uint32_t busy = kNone;  // the first; so a key costs one miss of the processor's cache
   };
 
+  // Instant(): it has no lock.
+  Instant end_of_lock(const Busy& busy) const;
+  // Of the chain in which the key stands if it is busy.
+  uint32_t head_of(KeyId key) const {
+    return heads_.empty() ? slots_[key % slot_count_].busy : heads_[key % heads_.size()];
+  }
+  uint32_t& head_of(KeyId key) {
+    return heads_.empty() ? slots_[key % slot_count_].busy : heads_[key % heads_.size()];
+  }
+  void grow();
   const Busy* find(KeyId key) const;
   Busy* find(KeyId key) { return const_cast<Busy*>(std::as_const(*this).find(key)); }
   Busy& make_busy(KeyId key);
@@ -110,8 +124,14 @@ class Promises {
   const size_t slot_count_;
   const bool keeps_floor_;
   std::vector<Busy> busy_;
-  std::vector<uint32_t> free_;  // of these
-  std::vector<Slot> slots_;     // none until the first key
+  std::vector<uint32_t> free_;   // of these
+  std::vector<Slot> slots_;      // none until the first key
+  std::vector<uint32_t> heads_;  // in place of those in the slots, while far more keys are busy
+  struct Renewal {
+    Instant until;
+    bool runs_long;
+  };
+  std::map<storage::Version, Renewal> renewals_;
   uint64_t floor_ = 0;
   size_t holds_ = 0;
   uint64_t writes_ = 0;

@@ -82,8 +82,8 @@ void Replica::serve(const Asker& asker, std::string_view entries, uint64_t cooki
     if (carries_record(head.verb)) {
       store(entry, stores, merges, answers);
     } else if (head.verb == Verb::kRenew) {
-      promises_.lock_until(entry.id, ballot,
-                           runtime_.now.at + std::chrono::milliseconds(head.lease_ms));
+      promises_.renew(ballot, runtime_.now.at + std::chrono::milliseconds(head.lease_ms),
+                      head.holds != 0);
     } else if (head.verb == Verb::kIsReplaced) {
       answers.add(head.round,
                   notices_.newest(entry.id) > head.time ? ReplyHead::kOk : ReplyHead::kRefused);
@@ -144,7 +144,10 @@ void Replica::ask(const Asker& asker, const Entry& entry, uint32_t partition, An
   const Promises::Answer answer = promises_.ask(key, {head.time, asker.id}, head.may_retry != 0,
                                                 now, now + std::chrono::milliseconds(head.lease_ms),
                                                 head.holds != 0, head.gives_way != 0);
-  if (answer.verdict == Promises::Answer::kWaits) return wait(key, asker, entry, answer.until);
+  if (answer.verdict == Promises::Answer::kWaits) {
+    if (promises_.is_locked_for_long(key)) answers.add(head.round, ReplyHead::kWaits);
+    return wait(key, asker, entry, answer.until);
+  }
   if (answer.verdict == Promises::Answer::kHeld) return answers.add(head.round, ReplyHead::kHeld);
   if (answer.verdict == Promises::Answer::kRefused)
     return answers.add(head.round, ReplyHead::kRefused);
@@ -173,6 +176,7 @@ void Replica::wait(Promises::KeyId key, const Asker& asker, const Entry& entry, 
   const bool is_read = entry.head.verb == Verb::kRead;
   if (!is_read && at != line.waiters.end() && ballot_of(*at) == ballot) {
     at->head = entry.head;
+    at->since = runtime_.now.at;
   } else {
     Waiter waiter{asker, entry.head, std::string(entry.key), runtime_.now.at};
     if (is_read) {
@@ -186,7 +190,7 @@ void Replica::wait(Promises::KeyId key, const Asker& asker, const Entry& entry, 
 }
 
 void Replica::release(Promises::KeyId key, const storage::Version& ballot) {
-  promises_.lock_until(key, ballot, {});
+  promises_.release(key, ballot);
   const auto line = lines_.find(key);
   if (line == lines_.end()) return;
   std::erase_if(line->second.waiters, [&](const Waiter& waiter) {

@@ -405,18 +405,19 @@ TEST_CASE("transaction: it has at most so many commands and bytes") {
   CHECK(talk.node.submitted == 0);
 }
 
-TEST_CASE("transaction: it takes 100,000 keys, and no more") {
+TEST_CASE("transaction: it takes a million keys, and no more") {
   Talk talk;
   std::string commands = "MULTI\r\n";
-  for (int i = 0; i < 50'000; ++i)
-    commands += "MSET a" + std::to_string(i) + " v b" + std::to_string(i) + " v\r\n";
+  for (int i = 0; i < 1'000'000; ++i)
+    commands +=
+        (i % 100 == 0 ? "EXISTS " : "") + std::to_string(i) + (i % 100 == 99 ? "\r\n" : " ");
   talk.say(commands);
-  CHECK(talk.say({"EXEC"}).size() == 8 + 50'000 * 5);
-  CHECK(talk.node.store.size() == 100'000);
+  CHECK(talk.say({"EXEC"}).size() == 8 + 10'000 * 4);
+  CHECK(talk.node.transaction_keys.back() == 1'000'000);
   CHECK(talk.budget.commands.held() == 0);
   CHECK(talk.say(commands + "GET c\r\n")
-            .ends_with(kQueued + too_big(": it has more than 100000 keys")));
-  CHECK(talk.say({"EXEC"}) == discarded(": it has more than 100000 keys"));
+            .ends_with(kQueued + too_big(": it has more than 1000000 keys")));
+  CHECK(talk.say({"EXEC"}) == discarded(": it has more than 1000000 keys"));
 }
 
 }  // namespace torc::resp::transaction_test

@@ -43,7 +43,7 @@ struct Owner : Promises {
     begin_store(key, hlc_at(ms));
     end_store(key, hlc_at(ms));
   }
-  void release(const storage::Version& ballot, KeyId key = kKey) { lock_until(key, ballot, {}); }
+  void release(const storage::Version& ballot, KeyId key = kKey) { Promises::release(key, ballot); }
 
   Instant now{std::chrono::hours(1)};
 };
@@ -63,7 +63,7 @@ TEST_CASE("promises: a time is promised to one coordinator, which may ask again"
 TEST_CASE("promises: a higher ballot waits until the lock ends, and has no promise meanwhile") {
   Owner owner;
   owner.answer(ballot_at(5));
-  owner.lock_until(kKey, ballot_at(5), owner.now + 2 * kLease);
+  owner.renew(ballot_at(5), owner.now + 2 * kLease);
   owner.release(ballot_at(5, 2));
   const Promises::Answer waiting = owner.answer(ballot_at(6, 2));
   CHECK(waiting.verdict == Verdict::kWaits);
@@ -74,10 +74,26 @@ TEST_CASE("promises: a higher ballot waits until the lock ends, and has no promi
   }
   SUBCASE("it is released, and a late renewal does not bring it back") {
     owner.release(ballot_at(5));
-    owner.lock_until(kKey, ballot_at(5), owner.now + kLease);
+    owner.renew(ballot_at(5), owner.now + kLease);
   }
   CHECK(owner.verdict(ballot_at(6, 2)) == Verdict::kGranted);
   CHECK(owner.judge_store(kKey, hlc_at(5)) == Passage::kPromised);
+}
+
+TEST_CASE("promises: one renewal keeps all locks of a ballot, also far more than there are slots") {
+  constexpr Promises::KeyId kKeys = 5000;
+  Owner owner;
+  for (Promises::KeyId key = 1; key <= kKeys; ++key) owner.verdict(ballot_at(5), key);
+  owner.renew(ballot_at(5), owner.now + 3 * kLease);
+  owner.now += 2 * kLease;
+  owner.sweep(owner.now);
+  for (Promises::KeyId key = 1; key <= kKeys; ++key)
+    REQUIRE(owner.verdict(ballot_at(6), key) == Verdict::kWaits);
+  owner.now += kLease;
+  owner.sweep(owner.now);
+  CHECK(owner.is_idle());
+  CHECK(owner.verdict(ballot_at(5, 2), kKeys) == Verdict::kRefused);
+  CHECK(owner.verdict(ballot_at(6), kKeys) == Verdict::kGranted);
 }
 
 TEST_CASE("promises: an ask waits for all writes that are on their way to the disk") {
