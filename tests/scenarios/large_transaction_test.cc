@@ -130,6 +130,7 @@ TEST_CASE("large transactions: commands on their keys wait as long as they run")
   for (size_t i = 0; i < story.size(); ++i)
     story.node(i).disk().config().sync_min = story.node(i).disk().config().sync_max =
         milliseconds(100);
+  story.more_time = seconds(30);
   const Instant began = story.now();
   std::optional<bool> is_done;
   story.submit(0, set_all(keys, "1"), [&](auto* reply) { is_done = is_served(reply); });

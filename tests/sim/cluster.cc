@@ -242,7 +242,8 @@ node::RequestId Cluster::submit(size_t i, node::Request request, ReplySink sink,
   const auto* const blocking = std::get_if<node::BlockingRequest>(&request);
   const Duration limit =
       kRequestTimeout * (std::holds_alternative<node::FlushRequest>(request) ? 2 : 1) +
-      kAnswerMargin + std::chrono::milliseconds(blocking != nullptr ? blocking->timeout_ms : 0) +
+      kAnswerMargin + more_time +
+      std::chrono::milliseconds(blocking != nullptr ? blocking->timeout_ms : 0) +
       (node::is_one_of<node::KeysRequest>(request) ? std::chrono::minutes(1) : Duration(0)) +
       (is_commit ? node::CommitOperation::kSearchMax + node::StatusOperation::kTimeout
                  : Duration(0));

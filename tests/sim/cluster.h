@@ -155,6 +155,9 @@ class Cluster : private SimNodeHost {
   static constexpr Duration kAnswerMargin = std::chrono::milliseconds(500);
   static constexpr Duration kFormLimit = std::chrono::seconds(120);
 
+  // For the answers to later requests, in stories of commands that run long.
+  Duration more_time{};
+
  private:
   struct Pending {
     size_t node;

@@ -106,6 +106,8 @@ void Rounds::close(Row& row) {
     note_missed(row);
     if (row.store.verb != Verb::kIntend) row.locked = 0;  // a store ends the lock
   }
+  if (rows.size() > kOpenMax && row.quorum.is_met_by(row.round.answered))
+    extended_until_ = now() + request_timeout(*context_.cluster.view);
   context_.open_rows.erase(row.id);
   row.stage = Stage::kClosed;
   if (--open_ == 0) open_bytes_ = 0;

@@ -189,7 +189,7 @@ class Rounds final : public Part {
   // Its promises are of other owners, or from before a flush.
   bool is_outdated(const Row& row) const;
   size_t index_of(const Row& row) const { return static_cast<size_t>(&row - rows.data()); }
-  // While a large record crosses the network, the deadline begins anew.
+  // While a large record crosses the network, or many rows get on, the deadline begins anew.
   Instant extended_until() const { return extended_until_; }
   // So it does while a row waits for a command that runs long.
   Instant kept_waiting_until() const { return kept_waiting_until_; }
