@@ -90,7 +90,8 @@ bool Rounds::is_store_hopeful(const Row& row) const {
   if (terms.is_ordered)
     return now() - began < 3 * kLeaseMax && row.quorum.is_met_by(round.possible());
   // Else two rivals on slow disks would refuse each other's retries in turn.
-  if (terms.tries > 0 && now() - began < 3 * kLeaseMax &&
+  // And one that runs long has too much to lose.
+  if (((terms.tries > 0 && now() - began < 3 * kLeaseMax) || terms.runs_long) &&
       row.quorum.is_met_by(round.answered | (round.awaited() & row.promised))) {
     return true;
   }
