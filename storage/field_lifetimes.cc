@@ -152,14 +152,15 @@ void change_field(OrderedMap& map, std::string_view name_key,
   was.expiry_ms == 0 ? map.insert(key, value) : map.replace(key, old_value, value);
 }
 
-OrderedMap::Fault find_last_expiry(std::string_view key, std::string& root, PageSource* pages) {
-  Lifetimes lifetimes = tree::lifetimes_in(root);
+OrderedMap::Fault find_last_expiry(std::string_view key, tree::LayeredRoot& changed,
+                                   PageSource* pages) {
+  Lifetimes lifetimes = tree::lifetimes_in(changed.root);
   if (lifetimes.count == 0 || lifetimes.last_ms != 0) return OrderedMap::Fault::kNone;
-  OrderedMap map(key, root, pages);
+  OrderedMap map(key, changed.root, pages, changed.layers);
   if (map.names() != lifetimes.count) return map.fault();
   for (const tree::Entry& last : entry_at(map, map.size() - 1))
     lifetimes.last_ms = tree::expiry_in_key(last.key);
-  tree::set_lifetimes(root, lifetimes);
+  tree::set_lifetimes(changed.root, lifetimes);
   return map.fault();
 }
 

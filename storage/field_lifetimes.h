@@ -61,7 +61,7 @@ struct HashField {
 void change_field(tree::OrderedMap& map, std::string_view name_key,
                   const std::optional<HashField>& before, const std::optional<HashField>& after);
 // Finds out when the last field of a changed root expires, if that matters and is unknown.
-tree::OrderedMap::Fault find_last_expiry(std::string_view key, std::string& root,
+tree::OrderedMap::Fault find_last_expiry(std::string_view key, tree::LayeredRoot& changed,
                                          PageSource* pages);
 
 // ---- Whole hashes

@@ -21,6 +21,9 @@ namespace {
 constexpr size_t kOpenedPagesMax = 1024;
 // Free numbers that a checkpoint has not needed, and keeps: the need varies.
 constexpr size_t kSpareNumbersMax = 32;
+// The entries of a large root are taken so many at a time: else a million would be there many
+// times.
+constexpr size_t kSliceEntries = 1 << 14;
 
 using Entries = std::vector<Entry>;
 
@@ -91,21 +94,27 @@ size_t divided_up(size_t total, size_t part) {
 class Checkpointer {
  public:
   Checkpointer(std::string_view key, std::string_view root, PageSource& pages)
-      : key_(key), pages_(pages), base_(Root::parse(root, is_damaged_)), header_(base_.header) {}
+      : key_(key),
+        pages_(pages),
+        base_(Root::parse(root, is_damaged_)),
+        header_(base_.header),
+        spills_(header_.generation != 0 && root.size() > kRootBytesMax) {}
 
-  Result<Checkpoint> run(uint64_t new_generation) {
+  Result<Checkpoint> run(uint64_t random) {
     for (std::string_view rest = base_.free_numbers; !rest.empty() && !is_damaged_;) {
       const std::optional<uint64_t> number = take_varint(rest);
       is_damaged_ = !number;
       free_.push_back(number.value_or(0));
     }
-    const std::unique_ptr<Draft> top =
-        header_.generation == 0 ? parent_of_slices(base_.node.entries) : draft_of(base_.node);
-    if (header_.generation == 0) {
-      assert(new_generation != 0);
-      header_.generation = new_generation;
+    std::unique_ptr<Draft> top;
+    if (spills_) {
+      top = spill(random);
+    } else {
+      top = header_.generation == 0 ? parent_of_slices(base_.node.entries) : draft_of(base_.node);
+      assert(header_.generation != 0 || random != 0);
+      if (header_.generation == 0) header_.generation = random;
+      if (!is_damaged_) reshape_root(*top);
     }
-    if (!is_damaged_) reshape_root(*top);
     if (is_damaged_) return std::unexpected(Status(StatusCode::kCorruption, kDamagedWords));
     if (lacks_pages_) return std::unexpected(Status(StatusCode::kBusy, "pages are lacking"));
     finish(*top);
@@ -136,15 +145,12 @@ class Checkpointer {
     return parent;
   }
 
-  // As several leaves, which are split one by one: else a million entries would be there twice.
+  // As several leaves, which are split one by one.
   static std::unique_ptr<Draft> parent_of_slices(const SortedRun& elements) {
-    constexpr size_t kSliceElements = 1 << 14;
     auto parent = std::make_unique<Draft>(Draft{.height = 1});
-    for (size_t begin = 0; begin == 0 || begin < elements.size(); begin += kSliceElements) {
-      const size_t end = std::min(begin + kSliceElements, elements.size());
-      auto leaf = std::make_unique<Draft>();
-      leaf->entries.reserve(end - begin);
-      for (size_t i = begin; i < end; ++i) leaf->entries.push_back(elements[i]);
+    for (size_t begin = 0; begin == 0 || begin < elements.size(); begin += kSliceEntries) {
+      const size_t end = std::min(begin + kSliceEntries, elements.size());
+      auto leaf = std::make_unique<Draft>(Draft{.entries = elements.entries(begin, end)});
       parent->children.push_back(
           {.lowest = begin == 0 ? "" : separator(elements.key(begin - 1), elements.key(begin)),
            .draft = std::move(leaf)});
@@ -159,14 +165,29 @@ class Checkpointer {
       draft->children.push_back(
           {child.key, child.count, ChildLink::parse(child.value, is_damaged_)});
     }
-    draft->entries.reserve(node.entries.size());
-    for (size_t i = 0; i < node.entries.size(); ++i) draft->entries.push_back(node.entries[i]);
+    draft->entries = node.entries.entries(0, node.entries.size());
     return draft;
+  }
+
+  // Of a root that no record can hold. Other roots may come from the same base, and any may win, so
+  // its pages get numbers that none of those has.
+  std::unique_ptr<Draft> spill(uint64_t random) {
+    constexpr int kCounterBits = 20;
+    next_spilled_ = random << kCounterBits | uint64_t{1} << 63;
+    const SortedRun& changes = base_.node.entries;
+    auto top = draft_of({.height = base_.node.height, .children = base_.node.children});
+    for (size_t begin = 0; begin < changes.size() && !is_damaged_; begin += kSliceEntries) {
+      const size_t end = std::min(begin + kSliceEntries, changes.size());
+      top->entries = merged(top->entries, changes.entries(begin, end));
+      reshape_root(*top);
+    }
+    return top;
   }
 
   // Whether the budget allows to open it. One leaf always can be, so each checkpoint gets further.
   bool can_open(const Child& child, size_t height) const {
-    return child.draft || !has_reached_leaf_ || opened_ + cost_of(child, height) <= kOpenedPagesMax;
+    return child.draft || spills_ || !has_reached_leaf_ ||
+           opened_ + cost_of(child, height) <= kOpenedPagesMax;
   }
   size_t cost_of(const Child& child, size_t height) const {
     return height > 0 ? 1 : std::max<size_t>(child.link.bytes / page_bytes(), 1);
@@ -368,6 +389,14 @@ class Checkpointer {
     return bytes;
   }
 
+  uint64_t take_number() {
+    if (spills_) return next_spilled_++;
+    if (free_.empty()) return header_.next_number++;
+    const uint64_t number = free_.front();
+    free_.pop_front();
+    return number;
+  }
+
   void write(Child& child) {
     const std::unique_ptr<Draft> draft = std::move(child.draft);
     std::string page = encode(*draft);
@@ -384,15 +413,14 @@ class Checkpointer {
       replaced_.erase(same);
       return;
     }
-    child.link.number = free_.empty() ? header_.next_number++ : free_.front();
-    if (!free_.empty()) free_.pop_front();
+    child.link.number = take_number();
     result_.written.push_back(
         {{header_.generation, child.link.number, child.link.checksum}, std::move(page)});
   }
 
   void finish(Draft& top) {
     const std::string node = encode(top);
-    for (; free_.size() > kSpareNumbersMax; free_.pop_front())
+    for (; !spills_ && free_.size() > kSpareNumbersMax; free_.pop_front())
       result_.deleted.push_back(free_.front());
     std::string free_numbers;
     for (const uint64_t number : free_) append_varint(free_numbers, number);
@@ -408,6 +436,8 @@ class Checkpointer {
   bool lacks_pages_ = false;
   const Root base_;
   RootHeader header_;
+  const bool spills_;
+  uint64_t next_spilled_ = 0;  // a number
   size_t opened_ = 0;
   bool has_reached_leaf_ = false;
   std::deque<uint64_t> free_;  // numbers that the base does not reach
@@ -419,9 +449,9 @@ class Checkpointer {
 }  // namespace
 }  // namespace tree
 
-Result<Checkpoint> checkpoint(std::string_view key, std::string_view root, uint64_t new_generation,
+Result<Checkpoint> checkpoint(std::string_view key, std::string_view root, uint64_t random,
                               PageSource& pages) {
-  return tree::Checkpointer(key, root, pages).run(new_generation);
+  return tree::Checkpointer(key, root, pages).run(random);
 }
 
 }  // namespace torc::storage

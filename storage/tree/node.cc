@@ -16,6 +16,14 @@ constexpr std::string_view kLifetimesMark{"\0\0\0\0\2", 5};
 constexpr size_t kPlainHeaderBytes = offsetof(tree::RootHeader, lifetimes);
 constexpr size_t kLifetimesAt = kRootMark.size() + kPlainHeaderBytes;
 
+tree::RootHeader take_header(FixedReader& reader) {
+  tree::RootHeader header;
+  const bool has_lifetimes = reader.take(kRootMark.size()) == kLifetimesMark;
+  reader.take(has_lifetimes ? sizeof header : kPlainHeaderBytes)
+      .copy(reinterpret_cast<char*>(&header), sizeof header);
+  return header;
+}
+
 }  // namespace
 
 uint64_t page_checksum(std::string_view bytes) {
@@ -32,12 +40,20 @@ uint64_t generation_of(std::string_view collection) {
 }
 
 bool needs_checkpoint(std::string_view collection) {
+  // Thousands of pages that were replaced at once do not wait for the buffer to fill.
+  constexpr size_t kFreeNumbersBytesMax = 4 << 10;
   if (!is_root(collection)) return false;
   bool is_damaged = false;
   const tree::Root root = tree::Root::parse(collection, is_damaged);
   const tree::RootHeader& header = root.header;
   const size_t bytes = header.generation == 0 ? collection.size() : root.node.entries.bytes();
-  return !is_damaged && bytes + header.displaced > header.buffer_bytes;
+  return !is_damaged && (bytes + header.displaced > header.buffer_bytes ||
+                         root.free_numbers.size() > kFreeNumbersBytesMax);
+}
+
+bool needs_paging(std::string_view collection) {
+  return (generation_of(collection) == 0 || collection.size() > kRootBytesMax) &&
+         needs_checkpoint(collection);
 }
 
 namespace tree {
@@ -104,13 +120,15 @@ void set_lifetimes(std::string& root, const Lifetimes& lifetimes) {
                sizeof lifetimes);
 }
 
+RootHeader header_in(std::string_view root) {
+  FixedReader reader(root);
+  return take_header(reader);
+}
+
 Root Root::parse(std::string_view bytes, bool& is_damaged) {
   FixedReader reader(bytes);
   is_damaged |= !is_root(bytes);
-  RootHeader header;
-  const bool has_lifetimes = reader.take(kRootMark.size()) == kLifetimesMark;
-  reader.take(has_lifetimes ? sizeof header : kPlainHeaderBytes)
-      .copy(reinterpret_cast<char*>(&header), sizeof header);
+  const RootHeader header = take_header(reader);
   std::string_view rest = reader.rest();
   const auto free_numbers = take_piece(rest);
   const Node node = Node::parse(rest, is_damaged);

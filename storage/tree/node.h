@@ -65,7 +65,7 @@ void set_lifetimes(std::string& root, const Lifetimes& lifetimes);
 
 struct RootHeader {
   uint64_t generation = 0;
-  uint64_t next_number = 0;  // no page has had this one, or a higher one
+  uint64_t next_number = 0;  // for a page, if none is free and it gets no random one
   uint64_t key_bytes = 0;    // of all elements
   uint64_t value_bytes = 0;
   uint64_t displaced = 0;  // at least that of the changes in the root
@@ -73,6 +73,9 @@ struct RootHeader {
   uint32_t buffer_bytes = 0;
   Lifetimes lifetimes{};
 };
+
+// Of a root, or of what begin_root() has made.
+RootHeader header_in(std::string_view root);
 
 struct Root {
   RootHeader header{};

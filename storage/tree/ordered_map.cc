@@ -63,6 +63,21 @@ std::optional<Entry> take_lowest(Slices& slices) {
   return (*slices[lowest].run)[slices[lowest].begin++];
 }
 
+std::optional<Entry> entry_in(const SortedRun& run, std::string_view key) {
+  const size_t at = run.lower_bound(key);
+  if (at == run.size() || run.key(at) != key) return std::nullopt;
+  return run[at];
+}
+
+std::optional<std::string_view> value_of(const Entry& entry) {
+  return entry.count == kErases ? std::nullopt : std::optional(entry.value);
+}
+
+Layers layer_above(Layers below, std::string bytes) {
+  const size_t total_bytes = bytes.size() + (below != nullptr ? below->total_bytes : 0);
+  return std::make_shared<const Layer>(std::move(below), std::move(bytes), total_bytes);
+}
+
 }  // namespace
 
 // One call of range() or visit(). Ranks are those within a subtree, with the changes pending above
@@ -78,7 +93,9 @@ class OrderedMap::RangeReader {
     assert(begin <= end && end <= map_.size());
     if (begin == end || !map_.knows_ranks_) return false;
     left_ = end - begin;
-    read(map_.root_.node, {}, begin, end, false);
+    Slices layers;
+    for (const SortedRun& run : map_.runs_) layers.push_back({&run, 0, run.size()});
+    read(map_.root_.node, std::move(layers), begin, end, false);
     if (!is_complete_ || map_.reads_too_much_) return false;
     map_.is_damaged_ |= left_ != 0;
     return !map_.is_damaged_;
@@ -157,16 +174,22 @@ class OrderedMap::RangeReader {
 
   void read_leaf(Slices slices, uint64_t begin, uint64_t end) {
     constexpr uint64_t kReservedMax = 1 << 21;  // a damaged count must not ask for all memory
+    constexpr size_t kPassedErasuresMax = 32;   // a layer can have any number in a row
     if (!is_complete_) return;
     if (visitor_ == nullptr && found.empty()) found.reserve(std::min(left_, kReservedMax));
     uint64_t skipped = skip_towards(slices, begin);
+    size_t erasures = 0;
     for (uint64_t wanted = end - begin; wanted > 0;) {
       const std::optional<Entry> entry = take_lowest(slices);
       if (!entry) {
         map_.is_damaged_ = true;
         return;
       }
-      if (entry->count == kErases) continue;
+      if (entry->count == kErases) {
+        if (++erasures % kPassedErasuresMax == 0) skipped = skip_towards(slices, skipped);
+        continue;
+      }
+      erasures = 0;
       if (skipped == 0) found.push_back({entry->key, entry->value});
       --(skipped > 0 ? skipped : wanted);
     }
@@ -234,11 +257,18 @@ Status walk(std::string_view key, std::string_view root, PageSource& pages, bool
   }
 }
 
-OrderedMap::OrderedMap(std::string_view key, std::string_view root, PageSource* pages)
-    : key_(key),
-      pages_(pages),
-      root_(Root::parse(root, is_damaged_)),
-      changed_header_(root_.header) {}
+OrderedMap::OrderedMap(std::string_view key, std::string_view root, PageSource* pages,
+                       Layers layers)
+    : key_(key), pages_(pages), layers_(std::move(layers)), root_bytes_(root) {
+  for (const Layer* layer = layers_.get(); layer != nullptr; layer = layer->below.get()) {
+    root_bytes_ = layer->bytes;
+    if (layer->below != nullptr) size_ += runs_.emplace_back(layer->bytes, is_damaged_).sum();
+  }
+  root_ = Root::parse(root_bytes_, is_damaged_);
+  size_ += root_.node.count();
+  if (layers_ != nullptr) root_.header = header_in(root);
+  changed_header_ = root_.header;
+}
 
 OrderedMap::Fault OrderedMap::fault() const {
   if (is_damaged_) return Fault::kDamaged;
@@ -264,12 +294,11 @@ std::optional<Node> OrderedMap::child(const Node& parent, size_t i) {
 }
 
 std::optional<std::string_view> OrderedMap::find(std::string_view key) {
+  for (const SortedRun& run : runs_) {
+    if (const std::optional<Entry> change = entry_in(run, key)) return value_of(*change);
+  }
   for (std::optional<Node> node = root_.node; node; node = child(*node, node->child_for(key))) {
-    if (const size_t at = node->entries.lower_bound(key); at < node->entries.size()) {
-      const Entry entry = node->entries[at];
-      if (entry.key == key)
-        return entry.count == kErases ? std::nullopt : std::optional(entry.value);
-    }
+    if (const std::optional<Entry> entry = entry_in(node->entries, key)) return value_of(*entry);
     if (node->height == 0) break;
   }
   return std::nullopt;
@@ -277,6 +306,7 @@ std::optional<std::string_view> OrderedMap::find(std::string_view key) {
 
 size_t OrderedMap::rank(std::string_view key) {
   uint64_t below = 0;
+  for (const SortedRun& run : runs_) below += run.sum(run.lower_bound(key));
   for (std::optional<Node> node = root_.node; node;) {
     below += node->entries.sum(node->entries.lower_bound(key));
     if (node->height == 0) {
@@ -333,7 +363,7 @@ void OrderedMap::note(std::string_view key, size_t old_value_bytes, std::string_
   changed_header_.displaced += displaced;
 }
 
-std::vector<Entry> OrderedMap::sorted_changes() const {
+std::vector<Entry> OrderedMap::sorted_changes(size_t layers) const {
   const std::string_view bytes = change_bytes_;
   std::vector<Entry> sorted;
   sorted.reserve(changes_.size());
@@ -342,32 +372,62 @@ std::vector<Entry> OrderedMap::sorted_changes() const {
                       bytes.substr(change.offset + change.key_size, change.value_size),
                       change.count, change.displaced});
   }
-  std::ranges::stable_sort(sorted, {}, &Entry::key);
+  // Many changes mostly come in order.
+  const auto rest = std::ranges::is_sorted_until(sorted, {}, &Entry::key);
+  std::ranges::stable_sort(rest, sorted.end(), {}, &Entry::key);
+  std::ranges::inplace_merge(sorted, rest, {}, &Entry::key);
+  for (const SortedRun& run : std::span(runs_).first(layers)) {
+    std::vector<Entry> both(run.size() + sorted.size());
+    std::ranges::merge(run.entries(0, run.size()), sorted, both.begin(), {}, &Entry::key,
+                       &Entry::key);
+    sorted = std::move(both);
+  }
   return sorted;
 }
 
-std::string OrderedMap::changed_root() {
-  const SortedRun& buffer = root_.node.entries;
-  const std::vector<Entry> changes = sorted_changes();
-  RunWriter writer(buffer.size() + changes.size(),
-                   buffer.bytes() + change_bytes_.size() + 4 * changes.size());
+std::string OrderedMap::merged(std::string head, const SortedRun& older, size_t layers) const {
+  const std::vector<Entry> changes = sorted_changes(layers);
+  const size_t count = older.size() + changes.size();
+  // The slots of `older` may get wider, and a change may tell what it displaces.
+  size_t bytes = head.size() + kFrameBytes + older.bytes() + changed_bytes() + 4 * count;
+  for (const SortedRun& run : std::span(runs_).first(layers)) bytes += run.bytes();
+  RunWriter writer(count, bytes);
   size_t copied = 0;
   for (auto change = changes.begin(); change != changes.end();) {
     const std::string_view key = change->key;
-    const size_t place = buffer.lower_bound(key, copied, buffer.size());
-    writer.add(buffer, copied, place);
+    const size_t place = older.lower_bound(key, copied, older.size());
+    writer.add(older, copied, place);
     copied = place;
     std::optional<Entry> entry;
-    if (place < buffer.size() && buffer.key(place) == key) entry = buffer[copied++];
+    if (place < older.size() && older.key(place) == key) entry = older[copied++];
     for (; change != changes.end() && change->key == key; ++change)
       entry = entry ? compose(*entry, *change) : *change;
     if (entry) writer.add(*entry);
   }
-  writer.add(buffer, copied, buffer.size());
-  std::string root = begin_root(changed_header_, root_.free_numbers);
-  root.append(root_.node.head);
-  writer.append_to(root);
-  return root;
+  writer.add(older, copied, older.size());
+  return writer.take_behind(std::move(head));
+}
+
+std::string OrderedMap::changed_root() {
+  std::string head = begin_root(changed_header_, root_.free_numbers);
+  head.append(root_.node.head);
+  return merged(std::move(head), root_.node.entries, runs_.size());
+}
+
+LayeredRoot OrderedMap::changed_layers() {
+  constexpr size_t kRatio = 8;
+  size_t bytes = changed_bytes();
+  const auto absorbs = [&](size_t older) {
+    return older <= root_.header.buffer_bytes + kRatio * bytes;
+  };
+  size_t count = 0;  // of the layers that the new one replaces
+  Layers below = layers_;
+  for (; count < runs_.size() && absorbs(runs_[count].bytes()); below = below->below)
+    bytes += runs_[count++].bytes();
+  if (count == runs_.size() && absorbs(root_.node.entries.bytes())) return {changed_root()};
+  if (below == nullptr) below = layer_above(nullptr, std::string(root_bytes_));
+  std::string run = count > 0 ? merged({}, runs_[count - 1], count - 1) : merged({}, {}, 0);
+  return {begin_root(changed_header_, {}), layer_above(std::move(below), std::move(run))};
 }
 
 }  // namespace torc::storage::tree

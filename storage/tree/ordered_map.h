@@ -39,24 +39,39 @@ std::string fresh_root(std::span<const Entry> elements, const TreeLimits& limits
 Status walk(std::string_view key, std::string_view root, PageSource& pages, bool first_half,
             const std::function<Status(std::span<const Entry>)>& take);
 
+// To write a large root anew for each of many changes would cost their square. So they form layers
+// above it, each some eight times smaller than the one below, as in an LSM tree. A layer never
+// changes, so a copy of a root with layers costs nothing. They are never stored.
+struct Layer {
+  Layers below;
+  std::string bytes;   // a SortedRun of changes; of the lowest, the root
+  size_t total_bytes;  // with those below
+};
+
+struct LayeredRoot {
+  std::string root;  // with layers, only its header
+  Layers layers{};
+};
+
 class OrderedMap {
  public:
   enum class Fault { kNone, kLacksPages, kReadsTooMuch, kDamaged };
   using Visitor = std::function<void(const Entry&)>;
 
   // All must outlive the map. Views that it returns point into the root and the pages, and outlive
-  // it. Without `pages` every page is lacking.
-  OrderedMap(std::string_view key, std::string_view root, PageSource* pages);
+  // it. Without `pages` every page is lacking. `layers` are those of a LayeredRoot.
+  OrderedMap(std::string_view key, std::string_view root, PageSource* pages, Layers layers = {});
   OrderedMap(const OrderedMap&) = delete;
   OrderedMap& operator=(const OrderedMap&) = delete;
 
   // The gravest so far.
   Fault fault() const;
-  size_t size() const { return root_.node.count(); }
+  size_t size() const { return size_; }
   const Lifetimes& lifetimes() const { return root_.header.lifetimes; }
   // The elements before those of lifetimes.
   size_t names() const { return size() - 2 * lifetimes().count; }
   size_t height() const { return root_.node.height; }
+  size_t layers() const { return runs_.size(); }
   // Of all elements.
   uint64_t key_bytes() const { return root_.header.key_bytes; }
   uint64_t value_bytes() const { return root_.header.value_bytes; }
@@ -84,8 +99,14 @@ class OrderedMap {
   void erase_of_size(std::string_view key, size_t old_value_bytes);
   Lifetimes& changed_lifetimes() { return changed_header_.lifetimes; }
   size_t changed_size() const { return size() + added_; }
-  // REQUIRES: no fault; it may find damage itself.
+  // About what the changes add to a root.
+  size_t changed_bytes() const { return change_bytes_.size() + kFrameBytes * changes_.size(); }
+  // Both REQUIRE that there is no fault, but may find damage themselves. The first costs the size
+  // of the root; the second, on average, that of the changes.
   std::string changed_root();
+  LayeredRoot changed_layers();
+
+  static constexpr size_t kFrameBytes = 9;  // of an entry in a large run
 
  private:
   struct Change {
@@ -99,7 +120,10 @@ class OrderedMap {
 
   std::optional<Node> child(const Node& parent, size_t i);
   void note(std::string_view key, size_t old_value_bytes, std::string_view value, uint64_t count);
-  std::vector<Entry> sorted_changes() const;
+  // With those of so many layers. The changes of one key stand in their order.
+  std::vector<Entry> sorted_changes(size_t layers) const;
+  // `older` with these changes, behind `head`.
+  std::string merged(std::string head, const SortedRun& older, size_t layers) const;
 
   std::string_view key_;
   PageSource* pages_;
@@ -107,7 +131,11 @@ class OrderedMap {
   bool lacks_pages_ = false;
   bool reads_too_much_ = false;
   bool knows_ranks_ = true;
+  const Layers layers_;
+  std::string_view root_bytes_;
   Root root_;
+  std::vector<SortedRun> runs_;  // of the layers above the root, the newest first
+  size_t size_ = 0;
   RootHeader changed_header_;
   std::vector<Change> changes_;
   std::string change_bytes_;

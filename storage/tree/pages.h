@@ -5,6 +5,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -33,7 +34,12 @@ class PageSource {
   virtual std::optional<std::string_view> find(std::string_view key, const PageId& id) = 0;
 };
 
-// So every page, and every root with a generation, is below 16 MiB.
+namespace tree {
+struct Layer;  // ordered_map.h
+using Layers = std::shared_ptr<const Layer>;
+}  // namespace tree
+
+// So every page, and every root that is stored, is below 16 MiB.
 constexpr size_t kRootBytesMax = (16 << 20) - 1;
 constexpr size_t kElementBytesMax = (16 << 20) - 1024;  // a field counts with its value
 constexpr size_t kNameBytesMax = 4 << 20;               // of a field or a member
@@ -54,6 +60,8 @@ bool is_root(std::string_view collection);
 uint64_t generation_of(std::string_view collection);
 // Looks at the root's header only.
 bool needs_checkpoint(std::string_view collection);
+// Whether it needs one before it is stored: it has no pages yet, or is too large for a record.
+bool needs_paging(std::string_view collection);
 
 struct Checkpoint {
   struct Page {
@@ -69,9 +77,10 @@ struct Checkpoint {
 
 // Pushes the changes in a root down into pages; the result depends on the root alone. It reads
 // about 1,024 pages at most, and if that is not enough the new root needs a checkpoint too.
-// `new_generation` is used only if the root has none; then all is paged at once, and no page is
-// read. kBusy: pages are lacking. kCorruption: the root or a page is malformed.
-Result<Checkpoint> checkpoint(std::string_view key, std::string_view root, uint64_t new_generation,
+// But a root that needs_paging() is pushed down at once, and nothing is overwritten or deleted:
+// `random`, which is not 0, becomes its generation, or if it has one gives the new pages their
+// numbers. kBusy: pages are lacking. kCorruption: the root or a page is malformed.
+Result<Checkpoint> checkpoint(std::string_view key, std::string_view root, uint64_t random,
                               PageSource& pages);
 
 }  // namespace torc::storage

@@ -81,6 +81,13 @@ Entry SortedRun::operator[](size_t i) const {
   return {rest.substr(0, *head / 2), rest.substr(*head / 2), sum(i + 1) - sum(i), *displaced};
 }
 
+std::vector<Entry> SortedRun::entries(size_t begin, size_t end) const {
+  std::vector<Entry> all;
+  all.reserve(end - begin);
+  for (size_t i = begin; i < end; ++i) all.push_back((*this)[i]);
+  return all;
+}
+
 size_t SortedRun::lower_bound(std::string_view wanted, size_t begin, size_t end) const {
   while (begin < end) {
     const size_t middle = begin + (end - begin) / 2;

@@ -54,6 +54,7 @@ class SortedRun {
   size_t bytes() const { return 2 * width_ * size_ + entries_.size(); }
   // REQUIRES: i < size()
   Entry operator[](size_t i) const;
+  std::vector<Entry> entries(size_t begin, size_t end) const;
   std::string_view key(size_t i) const {
     // Most keys are short, and displace nothing.
     if (const uint64_t at = offset(i); at < entries_.size()) {

@@ -301,5 +301,73 @@ TEST_CASE("tree: the encoding does not change unnoticed") {
   CHECK(page_checksum(root) == 17780376831357569539u);
 }
 
+TEST_CASE("ordered map: layers read as the root that they are merged into") {
+  std::mt19937_64 random(1);
+  Tree tree(TreeLimits::tiny());
+  for (int round = 0; round < 3; ++round) {
+    LayeredRoot layered{tree.root};
+    size_t layers_max = 0;
+    for (int i = 0; i < 1500; ++i) {
+      OrderedMap map("k", layered.root, &tree.store, layered.layers);
+      layers_max = std::max(layers_max, map.layers());
+      const std::string key = key_of(random() % 1000);
+      auto at = tree.model.lower_bound(key);
+      const auto rank = static_cast<size_t>(std::distance(tree.model.begin(), at));
+      REQUIRE(map.size() == tree.model.size());
+      REQUIRE(map.rank(key) == rank);
+      REQUIRE(map.find(key).has_value() == tree.model.contains(key));
+      uint64_t unlimited = UINT64_MAX;
+      Model found;
+      const size_t end = std::min(rank + 9, map.size());
+      for (const Entry& entry : map.range(rank, end, unlimited))
+        found.emplace(entry.key, entry.value);
+      REQUIRE((found == Model(at, std::next(at, static_cast<ptrdiff_t>(end - rank)))));
+      int erased = i % 500 == 499 ? 80 : random() % 4 == 0;
+      if (erased == 0) tree.put(map, key, std::to_string(i));
+      for (; erased > 0 && at != tree.model.end(); --erased) tree.erase(map, at++);
+      layered = map.changed_layers();
+    }
+    CHECK(layers_max >= 2);
+    CHECK(layers_max <= 4);
+    tree.root = OrderedMap("k", layered.root, nullptr, layered.layers).changed_root();
+    REQUIRE(tree.is_as_model());
+    if (round > 0) tree.checked_checkpoint();
+  }
+}
+
+TEST_CASE("ordered map: two roots of one base that no record can hold share no new page") {
+  Tree tree({});
+  const auto fill = [&](uint64_t count, char filler) {
+    tree.change([&](OrderedMap& map) {
+      for (uint64_t i = 0; i < count; ++i) tree.put(map, key_of(i), std::string(500, filler));
+    });
+  };
+  for (const char filler : {'a', 'b'}) {
+    fill(2000, filler);
+    tree.checked_checkpoint();
+  }
+  const std::string base = tree.root;
+  const Model before = tree.model;
+  fill(36'000, 'c');
+  REQUIRE(needs_paging(tree.root));
+  tree.checked_checkpoint();
+  CHECK_FALSE(needs_checkpoint(tree.root));
+  const std::string first = std::exchange(tree.root, base);
+  const Model after = std::exchange(tree.model, before);
+
+  fill(36'000, 'd');
+  tree.store.run_checkpoint("k", tree.root);
+  CHECK(tree.is_as_model());
+  CHECK((tree.read(first, 0, after.size()) == after));
+  CHECK((tree.read(base, 0, before.size()) == before));
+  CHECK(tree.store.deleted == 0);
+
+  // The pages that such a root replaces go without a further change.
+  fill(36'000, 'e');
+  tree.store.settle("k", tree.root);
+  CHECK(tree.store.deleted > 1000);
+  CHECK(tree.is_as_model());
+}
+
 }  // namespace
 }  // namespace torc::storage::tree::ordered_map_test
