@@ -49,6 +49,8 @@ struct AtomicState {
   std::optional<std::string> value{};  // none: there is no such key
   uint64_t expires_at_ms = 0;          // since the Unix epoch; 0: never, or there is no value
   ValueType type = ValueType::kString;
+  // Only while steps run: the rest of a root, of which `value` then has just the header.
+  storage::tree::Layers layers{};
 
   bool operator==(const AtomicState&) const = default;
 };
@@ -93,6 +95,7 @@ struct Keyspace {
   size_t withheld_bytes = 0;       // about, of the replies that were not made because of that
   // A few bytes of a transaction could else fill and delete 16 MiB hundreds of times.
   size_t zeros_left = kValueBytesMax;
+  int64_t root_growth_bytes = 0;  // of all large collections
   std::vector<pb::Publication> publications{};
   EventList notified{};
   std::string retry_words{};             // as in pb::AtomicOutcome
