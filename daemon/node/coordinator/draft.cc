@@ -162,7 +162,7 @@ void Draft::finish() {
   if (!key_.ballot || (!key_.has_effect && !must_store_)) return;
   need_value();
   if (run_.need != Run::Need::kNothing) return;
-  if (needs_checkpoint() && storage::generation_of(record_.value) == 0 && !write_pages()) return;
+  if (needs_checkpoint() && storage::needs_paging(record_.value) && !write_pages()) return;
   key_.record = encode(key_.proofs);
   key_.needs_checkpoint = needs_checkpoint() || storage::lifetimes_of(record_).ended != 0;
 }
@@ -240,7 +240,7 @@ void Draft::intend(Key changed) {
     if (!root) return;
     record_.value = value_ = *std::move(root);
   }
-  if (needs_checkpoint() && storage::generation_of(record_.value) == 0 && !write_pages()) return;
+  if (needs_checkpoint() && storage::needs_paging(record_.value) && !write_pages()) return;
   log_.changed = log_.made = key_.ballot.hlc;
   make_intent(&before);
 }

@@ -91,21 +91,21 @@ std::optional<std::string> PageSet::copy(std::string_view from, std::string_view
 Result<std::optional<std::string>> PageSet::checkpoint(std::string_view key,
                                                        std::string_view root) {
   const uint64_t generation = storage::generation_of(root);
-  if (const auto done = roots_.find(key); done != roots_.end() && generation != 0)
-    return done->second;
-  lacks_generation_ |= generation == 0 && generation_ == 0;
-  if (generation == 0 && lacks()) return std::nullopt;
-  auto done = storage::checkpoint(key, root, generation == 0 ? generation_++ : 0, *this);
+  const bool is_new = storage::needs_paging(root);  // it comes from this run
+  if (const auto done = roots_.find(key); done != roots_.end() && !is_new) return done->second;
+  lacks_generation_ |= is_new && generation_ == 0;
+  if (is_new && lacks()) return std::nullopt;
+  auto done = storage::checkpoint(key, root, is_new ? generation_++ : 0, *this);
   if (!done && done.error().code() == StatusCode::kBusy) return std::nullopt;
   if (!done) return std::unexpected(done.error());
-  std::vector<Page>& changes = generation == 0 ? made_ : changed_;
+  std::vector<Page>& changes = is_new ? made_ : changed_;
   for (auto& [id, bytes] : done->written) {
     changes.push_back({std::string(key), id, std::make_shared<std::string>(std::move(bytes))});
-    if (generation != 0) add(id, changes.back().bytes);
+    if (!is_new) add(id, changes.back().bytes);
   }
   for (const uint64_t number : done->deleted)
     changes.push_back({std::string(key), {generation, number, 0}});
-  if (generation != 0) roots_.emplace(key, done->root);
+  if (!is_new) roots_.emplace(key, done->root);
   return std::move(done->root);
 }
 
