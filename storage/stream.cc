@@ -17,12 +17,6 @@ std::string stream_prefix(StreamPart part) {
   return {std::to_underlying(part)};
 }
 
-std::string with_name(std::string prefix, std::string_view name) {
-  append_fixed(prefix, std::byteswap(static_cast<uint32_t>(name.size())));
-  prefix.append(name);
-  return prefix;
-}
-
 // False if the element is damaged.
 bool visit_element(const tree::Entry& element, StreamVisitor& visitor) {
   FixedReader name(element.key);
@@ -94,11 +88,19 @@ std::string groups() {
 }
 
 std::string consumers(std::string_view group) {
-  return with_name(stream_prefix(StreamPart::kConsumer), group);
+  return with_name(consumers(), group);
+}
+
+std::string consumers() {
+  return stream_prefix(StreamPart::kConsumer);
+}
+
+std::string pending() {
+  return stream_prefix(StreamPart::kPending);
 }
 
 std::string pending(std::string_view group) {
-  return with_name(stream_prefix(StreamPart::kPending), group);
+  return with_name(pending(), group);
 }
 
 std::string owned(std::string_view group, std::string_view consumer) {
@@ -107,6 +109,18 @@ std::string owned(std::string_view group, std::string_view consumer) {
 
 std::string owned(std::string_view group) {
   return with_name(stream_prefix(StreamPart::kOwned), group);
+}
+
+std::string with_name(std::string prefix, std::string_view name) {
+  append_fixed(prefix, std::byteswap(static_cast<uint32_t>(name.size())));
+  prefix.append(name);
+  return prefix;
+}
+
+std::string_view name_in(std::string_view key, size_t prefix_bytes) {
+  FixedReader reader(key);
+  reader.take(prefix_bytes);
+  return reader.take(std::byteswap(reader.take<uint32_t>()));
 }
 
 std::string with_id(std::string prefix, StreamId id) {

@@ -73,12 +73,18 @@ std::string head();
 // Each is followed by a name.
 std::string groups();
 std::string consumers(std::string_view group);
+// Before all that consumers() and pending() give, which are with_name() of these.
+std::string consumers();
+std::string pending();
 // Each is followed by an id.
 std::string pending(std::string_view group);
 std::string owned(std::string_view group, std::string_view consumer);
 // Before all that owned() gives for this group.
 std::string owned(std::string_view group);
 
+std::string with_name(std::string prefix, std::string_view name);
+// The one that with_name() has put behind a prefix of so many bytes.
+std::string_view name_in(std::string_view key, size_t prefix_bytes);
 std::string with_id(std::string prefix, StreamId id);
 StreamId id_in(std::string_view key);
 // The lowest key above all that begin so.

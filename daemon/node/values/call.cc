@@ -6,8 +6,14 @@
 #include "daemon/node/values/aborts.h"
 #include "daemon/node/values/other_keys.h"
 #include "storage/tree/layout.h"
+#include "storage/tree/ordered_map.h"
 
 namespace torc::node {
+
+size_t root_bytes_of(const AtomicState& state) {
+  if (!state.value) return 0;
+  return state.value->size() + (state.layers != nullptr ? state.layers->total_bytes : 0);
+}
 
 void Call::fail(std::string_view error) {
   if (error_.empty()) error_ = error;
@@ -41,7 +47,6 @@ void Call::limit_work() {
 }
 
 bool Call::may_hold(size_t elements) {
-  constexpr size_t kHeldElementsMax = 2'000'000;
   if (elements > kHeldElementsMax)
     refuse("TOOBIG the command would combine, sort, move or store more than 2 million elements");
   return !failed();
@@ -106,8 +111,6 @@ std::string_view Call::value(size_t i, ValueType type) {
 
 void Call::store(size_t i, ValueType type, CollectionWriter collection) {
   constexpr uint64_t kWorkToConvertElement = 40;
-  // They are in memory three times: in their source, as a root, and as its pages.
-  constexpr size_t kMadeBytesMax = 128 << 20;
   if (is_void()) return;
   if (collection.empty()) return put(i, {});
   std::optional<std::string> bytes = collection.take();
@@ -151,10 +154,21 @@ void Call::put(Key& written, AtomicState state) {
 void Call::copy(size_t from, Key& to) {
   if (is_void()) return;
   const Key& source = key(from);
+  check_copy(source.state);
+  if (failed()) return;
   put(to, source.state);
   to.copied_from = source.key_of_pages();
   to.new_entries = 1;
   to.was_there = false;  // Valkey calls it new in any case
+}
+
+void Call::check_copy(const AtomicState& state) {
+  if (storage::is_collection(state.type) && storage::generation_of(*state.value) != 0 &&
+      root_bytes_of(state) > storage::kRootBytesMax) {
+    fail(
+        "TOOBIG a collection that is copied or renamed would also change by more than 16 MiB: do "
+        "one after the other");
+  }
 }
 
 void Call::add_events(Key& changed, std::string_view event) {

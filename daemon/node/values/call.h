@@ -26,6 +26,13 @@ constexpr const char* kDamagedCollection = "ERR the stored collection is damaged
 constexpr const char* kNoSuchDatabase = "ERR DB index is out of range";
 constexpr const char* kNoKeys = "ERR numkeys should be greater than 0";
 
+constexpr size_t kHeldElementsMax = 2'000'000;
+// Of a new collection. It is in memory three times: in its source, as a root, and as its pages.
+constexpr size_t kMadeBytesMax = 128 << 20;
+
+// Of the value, with its layers.
+size_t root_bytes_of(const AtomicState& state);
+
 struct Caller {
   Protocol protocol = Protocol::kResp2;
   bool may_read = true;
@@ -113,6 +120,8 @@ class Call {
   void put(Key& written, AtomicState state);
   // With its expiry. It reads no page, whatever the size.
   void copy(size_t from, Key& to);
+  // Of a key whose pages are still another's. Fails if its root could be stored only by new pages.
+  void check_copy(const AtomicState& state);
 
   // ---- Keyspace notifications (key_events.h), after the change
 

@@ -20,6 +20,9 @@
 namespace torc::node {
 namespace {
 
+// That a transaction may do beside kAllWorkMax: as much as a command on a flat collection can take.
+constexpr uint64_t kWorkPerStep = 10'000;
+
 pb::AtomicOutcome all_aborted(const pb::AtomicCommand& command, const std::string& error) {
   pb::AtomicOutcome outcome;
   for (int i = 0; i < command.steps_size(); ++i) {
@@ -74,6 +77,7 @@ pb::StepOutcome restore(const pb::AtomicStep& step, Key& key, Keyspace& keyspace
   }
   const bool was_there = key.state.value.has_value();
   key.state.value = std::move(root).value_or(step.value());
+  key.state.layers = nullptr;
   key.state.type = type;
   Expiry expiry;
   if (step.has_expires_at_ms()) expiry.at_ms = step.expires_at_ms();
@@ -102,13 +106,21 @@ void list_if_used(Key& key, pb::AtomicOutcome& outcome) {
   used.set_is_tracked(std::exchange(key.is_tracked, false));
   used.set_is_written(key.is_written);
   used.set_stamp(key.stamp);
-  const auto& [value, expires_at_ms, type] = key.state;
-  if (value) used.set_expires_at_ms(storage::first_expiry(expires_at_ms, type, *value));
+  if (const AtomicState& state = key.state; state.value)
+    used.set_expires_at_ms(storage::first_expiry(state.expires_at_ms, state.type, *state.value));
+}
+
+void merge_layers(AtomicState& state, Keyspace& keyspace) {
+  if (state.layers == nullptr) return;
+  state.value =
+      storage::tree::OrderedMap({}, *state.value, nullptr, std::move(state.layers)).changed_root();
+  keyspace.work += state.value->size() / kBytesPerWork;
 }
 
 // What a blocked command could take from a key that was written.
 uint64_t take_supply(Key& key) {
-  const auto& [value, expires_at_ms, type] = key.state;
+  const std::optional<std::string>& value = key.state.value;
+  const ValueType type = key.state.type;
   if (type == ValueType::kStream) return std::exchange(key.new_entries, 0);
   if (type != ValueType::kList && type != ValueType::kSortedSet) return 0;
   if (!storage::is_root(*value)) return storage::count_elements(*value);
@@ -164,7 +176,7 @@ pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace) {
   };
   std::string abort_error;
   for (const pb::AtomicStep& step : command.steps()) {
-    if (keyspace.work > kAllWorkMax) {
+    if (keyspace.work > kAllWorkMax + kWorkPerStep * outcome.steps_size()) {
       abort_error = kTooMuchWork;
       break;
     }
@@ -197,6 +209,8 @@ pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace) {
     outcome.set_refused_bytes(keyspace.is_listing ? bytes + bytes / 8 : bytes);
     return outcome;
   }
+  for (Key& key : keyspace.keys) merge_layers(key.state, keyspace);
+  for (auto& [name, key] : keyspace.lacking) merge_layers(key.state, keyspace);
   for (pb::Publication& publication : keyspace.publications)
     *outcome.add_publications() = std::move(publication);
   const auto add_supply = [&outcome](Key& key) {

@@ -227,6 +227,13 @@ size_t Dictionary::remove(Elements names) {
   return (held.size() - kept.size()) / stride();
 }
 
+void Dictionary::remove_members(Elements names) {
+  if (!map_) return void(remove(std::move(names)));
+  if (!call_.spend(work_to_sort(names.size()))) return;
+  for (const std::string_view name : names) map_->erase(storage::tree::name_key(type_, name), {});
+  store_changes();
+}
+
 Dictionary::Edit& Dictionary::edit_of(std::string_view name) {
   if (const std::optional<size_t> at = edited_index_.find(name)) return edits_[*at];
   edited_.push_back(name);
@@ -263,7 +270,7 @@ void Dictionary::store_fields() {
     auto root = bytes_.empty() ? storage::tree::fresh_root({}, limits)
                                : storage::tree::root_of(type_, bytes_, limits);
     if (!root) return call_.fail(kDamagedCollection);
-    map_.emplace(std::string_view(), new_root_ = *std::move(root), nullptr);
+    begin_anew(*std::move(root));
   }
   for (size_t i = 0; i < edits_.size(); ++i) {
     storage::change_field(*map_, storage::tree::name_key(type_, edited_[i]), edits_[i].stored,

@@ -32,6 +32,8 @@ class Dictionary : public StoredCollection {
   // They return how many names were new, or were there.
   size_t put(Elements elements, bool keeps_lifetimes = false);
   size_t remove(Elements names);
+  // Of a set, without a look at each. REQUIRES: they differ, and are members.
+  void remove_members(Elements names);
 
   // ---- A hash, field by field. The views must last until store_fields().
 
@@ -67,7 +69,6 @@ class Dictionary : public StoredCollection {
   Elements edited_;
   NameIndex edited_index_{edited_};
   std::vector<Edit> edits_;  // of these
-  std::string new_root_;     // of a flat hash that gets its first lifetime
 };
 
 }  // namespace torc::node::commands

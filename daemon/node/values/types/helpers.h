@@ -3,6 +3,7 @@
 
 #include <bit>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -48,6 +49,15 @@ class NameIndex {
 
 inline uint64_t work_to_sort(size_t count) {
   return count * std::bit_width(count);
+}
+
+// Before a reply of elements that a command has combined or sorted: a long one is a listing.
+template <typename All, typename Name = std::identity>
+void expect_names(Call& call, const All& all, uint64_t frame_bytes, Name name_of = {}) {
+  uint64_t bytes = 0;
+  for (const auto& one : all) bytes += std::invoke(name_of, one).size();
+  if (const uint64_t likely = bytes + frame_bytes * all.size(); likely > call.keyspace.room)
+    call.expect_listing(bytes, likely);
 }
 
 // The words from number `first` on.

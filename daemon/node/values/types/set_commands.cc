@@ -66,6 +66,7 @@ Elements combined_keys(Call& call, SetOperation operation, Range words) {
 }
 
 void answer_set(Call& call, const Elements& members) {
+  expect_names(call, members, 10);
   call.reply.set(members.size());
   for (const std::string_view member : members) call.show(member);
 }
@@ -123,7 +124,7 @@ void spop(Call& call) {
     taken.empty() ? call.reply.null() : call.show(taken.front());
   }
   if (taken.empty()) return;
-  taken.size() == set.size() ? call.put(1, {}) : void(set.remove(std::move(taken)));
+  taken.size() == set.size() ? call.put(1, {}) : set.remove_members(std::move(taken));
   call.notify(1);
 }
 

@@ -149,6 +149,8 @@ void sort(Call& call) {
   if (options.gets.empty()) options.gets.emplace_back("#");
   const size_t results = count * options.gets.size();
   if (stores && !call.may_hold(results)) return;
+  if (!stores)
+    expect_names(call, std::span(elements).subspan(begin, count), 10, &SortedElement::name);
   stores ? call.show_count(results) : call.reply.array(results);
   CollectionWriter stored;
   uint64_t stored_bytes = 0;

@@ -175,6 +175,7 @@ void show_member(Call& call, const ScoredMember& member, bool with_score) {
 }
 
 void answer_members(Call& call, std::span<const ScoredMember> members, bool with_scores) {
+  expect_names(call, members, with_scores ? 44 : 10, &ScoredMember::name);
   begin_pairs(call, members.size(), with_scores);
   for (const ScoredMember& member : members) show_member(call, member, with_scores);
 }

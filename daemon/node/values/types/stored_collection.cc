@@ -16,7 +16,8 @@ StoredCollection::StoredCollection(Call& call, size_t word, ValueType type)
     size_ = storage::count_elements(bytes_) / (type == ValueType::kHash ? 2 : 1);
     return;
   }
-  map_.emplace(call.key(word).key_of_pages(), bytes_, call.keyspace.pages);
+  const Key& key = call.key(word);
+  map_.emplace(key.key_of_pages(), bytes_, call.keyspace.pages, key.state.layers);
   size_ = map_->names() / (type == ValueType::kSortedSet ? 2 : 1) - map_->lifetimes().ended;
   report_fault();
 }
@@ -38,7 +39,7 @@ uint64_t StoredCollection::stored_bytes(Call& call, size_t word) {
   const AtomicState& state = call.key(word).state;
   if (!storage::is_collection(state.type) || !storage::is_root(*state.value))
     return state.value->size();
-  return state.value->size() + StoredCollection(call, word, state.type).map_->page_bytes();
+  return root_bytes_of(state) + StoredCollection(call, word, state.type).map_->page_bytes();
 }
 
 void StoredCollection::check_element(std::string_view name, std::string_view value) {
@@ -89,8 +90,9 @@ void StoredCollection::report(tree::OrderedMap::Fault fault) {
 
 bool StoredCollection::spend_descent() {
   constexpr uint64_t kWorkPerLevel = 40;
+  constexpr uint64_t kWorkPerLayer = 15;
   call_.limit_work();
-  return call_.spend(kWorkPerLevel * (map_->height() + 1));
+  return call_.spend(kWorkPerLevel * (map_->height() + 1) + kWorkPerLayer * map_->layers());
 }
 
 std::optional<std::string_view> StoredCollection::find_key(std::string_view key) {
@@ -171,24 +173,49 @@ StoredCollection::ScanStep StoredCollection::scan_names(const ScanOptions& optio
 }
 
 bool StoredCollection::prefers_rebuild(size_t removed) const {
-  constexpr size_t kFrameBytes = 9;  // of an entry
-  const uint64_t bytes_each = (map_->key_bytes() + kFrameBytes * map_->size()) / size_;
-  return size_ - removed < removed || removed * bytes_each > storage::kRootBytesMax / 4 * 3;
+  const uint64_t bytes_each = (map_->key_bytes() + map_->value_bytes()) / size_ + 1;
+  const auto fit = [&](size_t count, uint64_t bytes_max) {
+    return count <= kHeldElementsMax && count * bytes_each <= bytes_max;
+  };
+  const size_t kept = size_ - removed;
+  return kept < removed && (fit(kept, kMadeBytesMax) || !fit(removed, kRangeBytesMax));
+}
+
+void StoredCollection::begin_anew(std::string root) {
+  own_root_ = std::move(root);
+  map_.emplace(std::string_view(), own_root_, nullptr);
+}
+
+bool StoredCollection::may_change(uint64_t bytes) {
+  constexpr int64_t kGrowthBytesMax = 256 << 20;
+  const auto changed = static_cast<int64_t>(map_->changed_bytes() + bytes);
+  if (call_.keyspace.root_growth_bytes + changed > kGrowthBytesMax) {
+    call_.refuse("TOOBIG the changes to collections would have more than " +
+                 std::to_string(kGrowthBytesMax >> 20) + " MiB: make fewer at once");
+  }
+  return !call_.failed();
 }
 
 void StoredCollection::store_changes() {
-  if (call_.is_void()) return;
+  if (call_.is_void() || !may_change(0)) return;
   const tree::Lifetimes& left = map_->changed_lifetimes();
   if (map_->changed_size() == 2 * left.count + left.ended) return call_.put(word_, {});
-  std::string root = map_->changed_root();
+  Key& key = call_.key(word_);
+  // Most requests change a collection once, and have no use for layers.
+  tree::LayeredRoot changed = key.is_written && own_root_.empty()
+                                  ? map_->changed_layers()
+                                  : tree::LayeredRoot{map_->changed_root()};
   report_fault();
   if (left.count != 0)
-    report(storage::find_last_expiry(call_.key(word_).key_of_pages(), root, call_.keyspace.pages));
-  if (map_->height() > 0 && root.size() > storage::kRootBytesMax) {
-    return call_.fail("TOOBIG the changes to the " + std::string(storage::name_of(type_)) +
-                      " would have more than 16 MiB: send fewer at once");
-  }
-  call_.put(word_, {std::move(root), call_.key(word_).state.expires_at_ms, type_});
+    report(storage::find_last_expiry(key.key_of_pages(), changed, call_.keyspace.pages));
+  AtomicState state{std::move(changed.root), key.state.expires_at_ms, type_,
+                    std::move(changed.layers)};
+  if (key.key_of_pages() != key.name) call_.check_copy(state);
+  if (call_.is_void()) return;
+  if (state.layers != nullptr) call_.keyspace.work += state.layers->bytes.size() / kBytesPerWork;
+  call_.keyspace.root_growth_bytes +=
+      static_cast<int64_t>(root_bytes_of(state) - root_bytes_of(key.state));
+  call_.put(key, std::move(state));
 }
 
 }  // namespace torc::node::commands

@@ -7,6 +7,7 @@
 #include <functional>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -71,6 +72,10 @@ class StoredCollection {
   ScanStep scan_names(const ScanOptions& options);
   // Whether to store the other elements anew, rather than note the removal of so many.
   bool prefers_rebuild(size_t removed) const;
+  // Replaces the map by that of this root, which has no pages.
+  void begin_anew(std::string root);
+  // Before changes of about so many bytes are noted. Refuses too many.
+  bool may_change(uint64_t bytes);
   void store_changes();
 
   Call& call_;
@@ -90,6 +95,7 @@ class StoredCollection {
   void read_range(size_t count, const Read& read);
 
   size_t size_ = 0;
+  std::string own_root_;
   Range last_ranks_;  // a command often shows the elements that it removes
   std::vector<Entry> last_entries_;
 };

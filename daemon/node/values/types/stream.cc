@@ -1,6 +1,7 @@
 #include "daemon/node/values/types/stream.h"
 
 #include <algorithm>
+#include <ranges>
 
 namespace torc::node::commands {
 
@@ -8,11 +9,16 @@ namespace stream_keys = storage::stream_keys;
 using storage::FixedReader;
 using storage::stream_value;
 
+namespace {
+
+constexpr uint64_t kWorkPerChange = 40;
+
+}  // namespace
+
 Stream::Stream(Call& call, size_t word) : StoredCollection(call, word, ValueType::kStream) {
   if (!map_) {
     if (exists()) call.fail(kDamagedCollection);
-    own_root_ = storage::tree::fresh_root({}, call.keyspace.limits);
-    map_.emplace(std::string_view(), own_root_, nullptr);
+    begin_anew(storage::tree::fresh_root({}, call.keyspace.limits));
     return;
   }
   const auto value = find_key(stream_keys::head());
@@ -39,11 +45,8 @@ void Stream::set(std::string key, std::optional<std::string> value) {
 
 void Stream::note(std::string key, std::optional<std::string_view> before,
                   std::optional<std::string> value) {
-  constexpr uint64_t kWorkPerChange = 40;
   changed_bytes_ += key.size() + (value ? value->size() : 0);
-  if (changed_bytes_ > 2 * storage::kRootBytesMax)
-    call_.fail("TOOBIG the changes to the stream would have more than 32 MiB: ask for fewer");
-  if (!call_.spend(kWorkPerChange)) return;
+  if (!may_change(changed_bytes_) || !call_.spend(kWorkPerChange)) return;
   changes_.try_emplace(std::move(key), Change{before, {}}).first->second.after = std::move(value);
 }
 
@@ -54,6 +57,50 @@ Range Stream::ranks_between(std::string_view begin, std::string_view end) {
 
 Range Stream::ranks_under(const std::string& prefix) {
   return ranks_between(prefix, stream_keys::behind(prefix));
+}
+
+// Where the names have few keys each, one pass is cheaper than two descents for each name.
+Stream::Counter Stream::count_by_name(const std::string& prefix, size_t names) {
+  constexpr size_t kKeysPerNameMax = 8;
+  const Range ranks = ranks_under(prefix);
+  if (ranks.size() > kKeysPerNameMax * names) {
+    return [this, prefix](std::string_view name) {
+      return ranks_under(stream_keys::with_name(prefix, name)).size();
+    };
+  }
+  using Count = std::pair<std::string_view, size_t>;
+  std::vector<Count> counts;  // by the length of the name, and then by its bytes
+  visit_entries(ranks, [&](const Entry& element) {
+    const std::string_view name = stream_keys::name_in(element.key, prefix.size());
+    if (counts.empty() || counts.back().first != name) counts.emplace_back(name, 0);
+    ++counts.back().second;
+  });
+  return [counts = std::move(counts)](std::string_view name) {
+    const auto at = std::ranges::lower_bound(counts, name, storage::precedes_in_set, &Count::first);
+    return at != counts.end() && at->first == name ? at->second : 0;
+  };
+}
+
+// Likewise where few other keys lie between them.
+std::vector<std::optional<std::string_view>> Stream::values_at(
+    std::span<const StreamId> ids, const std::function<std::string(StreamId)>& key_of) {
+  constexpr size_t kIdsMin = 16;
+  constexpr size_t kKeysPerIdMax = 4;
+  std::vector<std::optional<std::string_view>> values(ids.size());
+  const Range ranks = ids.size() < kIdsMin ? Range{0, SIZE_MAX}
+                                           : ranks_between(key_of(ids.front()),
+                                                           stream_keys::behind(key_of(ids.back())));
+  if (ranks.size() > kKeysPerIdMax * ids.size()) {
+    for (size_t i = 0; i < ids.size(); ++i) values[i] = find_key(key_of(ids[i]));
+    return values;
+  }
+  size_t next = 0;
+  visit_entries(ranks, [&](const Entry& element) {
+    const StreamId id = stream_keys::id_in(element.key);
+    while (next < ids.size() && ids[next] < id) ++next;
+    if (next < ids.size() && ids[next] == id) values[next] = element.value;
+  });
+  return values;
 }
 
 void Stream::check_name(std::string_view name) {
@@ -81,14 +128,13 @@ void Stream::remove_dropped() {
     begin = range.end;
   }
   if (call_.is_void()) return;
-  own_root_ = storage::tree::fresh_root(kept, call_.keyspace.limits);
-  map_.emplace(std::string_view(), own_root_, nullptr);
+  begin_anew(storage::tree::fresh_root(kept, call_.keyspace.limits));
 }
 
 void Stream::store() {
   set(stream_keys::head(), stream_value(head));
   std::erase_if(changes_, [](const auto& one) { return one.second.before == one.second.after; });
-  if (changes_.empty()) return;
+  if (changes_.empty() && map_->changed_bytes() == 0) return;
   remove_dropped();
   if (call_.is_void()) return;
   for (const auto& [key, change] : changes_) {
@@ -104,6 +150,13 @@ void Stream::store() {
 }
 
 // ---- Entries
+
+void Stream::expect_entries(size_t count) {
+  constexpr uint64_t kShownBytesMin = 24;
+  constexpr uint64_t kFrameBytes = 48;  // with an id of today, and one field
+  const uint64_t bytes_each = map_->value_bytes() / std::max<size_t>(size(), 1);
+  call_.expect_listing(count * kShownBytesMin, count * (bytes_each + kFrameBytes));
+}
 
 Range Stream::places_of(IdRange ids) {
   if (ids.first > ids.last) return {};
@@ -129,6 +182,10 @@ std::optional<StreamEntry> Stream::find_entry(StreamId id) {
   const auto fields = get(stream_keys::entry(id));
   if (!fields) return std::nullopt;
   return StreamEntry{id, *fields};
+}
+
+std::vector<std::optional<std::string_view>> Stream::fields_of(std::span<const StreamId> ids) {
+  return values_at(ids, stream_keys::entry);
 }
 
 StreamId Stream::first_id() {
@@ -166,6 +223,10 @@ std::optional<StreamGroup> Stream::find_group(std::string_view name) {
   const auto value = get(stream_keys::groups().append(name));
   if (!value) return std::nullopt;
   return FixedReader(*value).take<StreamGroup>();
+}
+
+size_t Stream::count_groups() {
+  return ranks_under(stream_keys::groups()).size();
 }
 
 std::vector<std::pair<std::string_view, StreamGroup>> Stream::groups() {
@@ -236,10 +297,6 @@ bool Stream::add_consumer(std::string_view group, std::string_view name) {
   return true;
 }
 
-size_t Stream::count_consumers(std::string_view group) {
-  return ranks_under(stream_keys::consumers(group)).size();
-}
-
 std::vector<std::pair<std::string_view, uint64_t>> Stream::consumers(std::string_view group) {
   const std::string prefix = stream_keys::consumers(group);
   std::vector<std::pair<std::string_view, uint64_t>> found;
@@ -261,10 +318,15 @@ void Stream::set_consumer(std::string_view group, std::string_view name, uint64_
 
 size_t Stream::erase_consumer(std::string_view group, std::string_view name) {
   set(stream_keys::consumers(group).append(name), std::nullopt);
-  const Holder holder{group, name};
-  const auto held = pending_in(holder, pending_ranks(holder));
-  for (const auto& [id, pending] : held) erase_pending(group, id);
-  return held.size();
+  const Range ranks = pending_ranks({group, name});
+  if (!call_.spend(kWorkPerChange * ranks.size())) return 0;
+  const auto owned = entries(ranks);
+  const std::string prefix = stream_keys::pending(group);
+  const size_t value_bytes = PendingEntry{.consumer = name}.encode().size();
+  for (const Entry& element : owned)
+    map_->erase_of_size(stream_keys::with_id(prefix, stream_keys::id_in(element.key)), value_bytes);
+  for (const Entry& element : owned) map_->erase(element.key, element.value);
+  return ranks.size();
 }
 
 // ---- Pending entries
@@ -282,7 +344,11 @@ std::vector<std::pair<StreamId, PendingEntry>> Stream::pending_in(const Holder& 
   for (const Entry& element : entries(ranks))
     found.emplace_back(stream_keys::id_in(element.key), PendingEntry::of(element.value));
   if (!holder.consumer) return found;
-  for (auto& [id, pending] : found) pending = find_pending(holder.group, id).value_or(pending);
+  const std::string prefix = stream_keys::pending(holder.group);
+  const auto values = values_at(found | std::views::keys | std::ranges::to<std::vector>(),
+                                [&](StreamId id) { return stream_keys::with_id(prefix, id); });
+  for (size_t i = 0; i < found.size(); ++i)
+    found[i].second = PendingEntry::of(values[i].value_or(""));
   return found;
 }
 
@@ -309,6 +375,50 @@ bool Stream::erase_pending(std::string_view group, StreamId id) {
        std::nullopt);
   note(std::move(key), value, std::nullopt);
   return true;
+}
+
+void Stream::deliver(std::string_view group, std::string_view consumer,
+                     std::span<const StreamEntry> delivered) {
+  const std::string pending = stream_keys::pending(group);
+  const std::string owned = stream_keys::owned(group, consumer);
+  const std::string value = PendingEntry{call_.now_ms(), 1, consumer}.encode();
+  const size_t bytes_each = pending.size() + owned.size() + value.size() +
+                            2 * (sizeof(StreamId) + storage::tree::OrderedMap::kFrameBytes);
+  if (!may_change(bytes_each * delivered.size()) || !call_.spend(kWorkPerChange * delivered.size()))
+    return;
+  // After XGROUP SETID, some may be pending already.
+  const IdRange ids{delivered.front().id, delivered.back().id};
+  visit_entries(pending_ranks({group}, ids), [&](const Entry& element) {
+    const StreamId id = stream_keys::id_in(element.key);
+    if (!std::ranges::binary_search(delivered, id, {}, &StreamEntry::id)) return;
+    const std::string_view holder = PendingEntry::of(element.value).consumer;
+    map_->erase(element.key, element.value);
+    map_->erase(stream_keys::with_id(stream_keys::owned(group, holder), id), {});
+  });
+  for (const StreamEntry& one : delivered)
+    map_->insert(stream_keys::with_id(pending, one.id), value);
+  for (const StreamEntry& one : delivered) map_->insert(stream_keys::with_id(owned, one.id), {});
+}
+
+void Stream::deliver_again(std::string_view group, StreamId id, const PendingEntry& pending) {
+  if (!may_change(0) || !call_.spend(kWorkPerChange / 2)) return;
+  const std::string value =
+      PendingEntry{call_.now_ms(), pending.deliveries + 1, pending.consumer}.encode();
+  map_->replace(stream_keys::with_id(stream_keys::pending(group), id), pending.encode(), value);
+}
+
+// ---- Counts
+
+Stream::Counter Stream::consumers_by_group(size_t groups) {
+  return count_by_name(stream_keys::consumers(), groups);
+}
+
+Stream::Counter Stream::pending_by_group(size_t groups) {
+  return count_by_name(stream_keys::pending(), groups);
+}
+
+Stream::Counter Stream::pending_by_consumer(std::string_view group, size_t consumers) {
+  return count_by_name(stream_keys::owned(group), consumers);
 }
 
 // ---- Replies

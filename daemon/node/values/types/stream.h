@@ -4,8 +4,10 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -43,6 +45,8 @@ class Stream : private StoredCollection {
   storage::StreamHead head;
   // Ends the object's use, and all views. Does nothing if an existing stream has not changed.
   void store();
+  // Before so many entries are read for the reply: Call::expect_listing().
+  void expect_entries(size_t count);
   // Blocked readers may find so many entries.
   void offer(uint64_t entries) { call_.key(word_).new_entries += entries; }
 
@@ -53,6 +57,8 @@ class Stream : private StoredCollection {
   Range places_behind(StreamId id);
   std::vector<StreamEntry> entries_in(Range places);
   std::optional<StreamEntry> find_entry(StreamId id);
+  // Of the entries with these ids, which ascend. Nullopt for one that is not there.
+  std::vector<std::optional<std::string_view>> fields_of(std::span<const StreamId> ids);
   // 0-0 if it has none.
   StreamId first_id();
   // They keep the length in the head. REQUIRES of append(): the id is above all others.
@@ -63,6 +69,7 @@ class Stream : private StoredCollection {
   // ---- Groups
 
   std::optional<StreamGroup> find_group(std::string_view name);
+  size_t count_groups();
   std::vector<std::pair<std::string_view, StreamGroup>> groups();
   void set_group(std::string_view name, const StreamGroup& group);
   void destroy_group(std::string_view name);
@@ -73,7 +80,6 @@ class Stream : private StoredCollection {
 
   // ---- Consumers
 
-  size_t count_consumers(std::string_view group);
   // With the time at which each was last seen.
   std::vector<std::pair<std::string_view, uint64_t>> consumers(std::string_view group);
   // Whether it is new.
@@ -99,6 +105,21 @@ class Stream : private StoredCollection {
   void set_pending(std::string_view group, StreamId id, const PendingEntry& pending);
   bool erase_pending(std::string_view group, StreamId id);
 
+  // ---- Any number of pending entries. No look-up sees these changes, nor of erase_consumer().
+
+  // REQUIRES: there are some, and their ids ascend.
+  void deliver(std::string_view group, std::string_view consumer,
+               std::span<const StreamEntry> delivered);
+  // To the consumer that has it.
+  void deliver_again(std::string_view group, StreamId id, const PendingEntry& pending);
+
+  // ---- Counts for a listing of so many names
+
+  using Counter = std::function<size_t(std::string_view name)>;
+  Counter consumers_by_group(size_t groups);
+  Counter pending_by_group(size_t groups);
+  Counter pending_by_consumer(std::string_view group, size_t consumers);
+
  private:
   struct Change {
     std::optional<std::string_view> before;
@@ -112,13 +133,16 @@ class Stream : private StoredCollection {
             std::optional<std::string> value);
   Range ranks_between(std::string_view begin, std::string_view end);
   Range ranks_under(const std::string& prefix);
+  Counter count_by_name(const std::string& prefix, size_t names);
+  // The ids ascend, and so do their keys.
+  std::vector<std::optional<std::string_view>> values_at(
+      std::span<const StreamId> ids, const std::function<std::string(StreamId)>& key_of);
   void check_name(std::string_view name);
   // Leaves a map without the dropped ranges.
   void remove_dropped();
   bool has_gaps_from(StreamId id);
   int64_t entries_up_to(StreamId id);
 
-  std::string own_root_;  // of a stream that is new, or stored anew
   std::map<std::string, Change> changes_;
   size_t changed_bytes_ = 0;
   std::vector<Range> dropped_;  // ranks in ascending order, with none of changes_
@@ -128,6 +152,12 @@ class Stream : private StoredCollection {
 // The first so many of the range; 0: all.
 inline Range first_of(Range range, uint64_t count) {
   return count == 0 || count >= range.size() ? range : Range{range.begin, range.begin + count};
+}
+
+// Before a listing of groups, consumers or pending entries, each of at least so many bytes.
+inline void expect_rows(Call& call, size_t rows, uint64_t row_bytes_min) {
+  constexpr uint64_t kNameBytes = 24;
+  call.expect_listing(rows * row_bytes_min, rows * (row_bytes_min + kNameBytes));
 }
 
 void show_entry(Call& call, const StreamEntry& entry);

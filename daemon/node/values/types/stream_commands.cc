@@ -181,7 +181,7 @@ void xrange(Call& call) {
   if (stream.exists() && count == 0) return call.reply.null_array();
   const Range all = stream.places_of(ids);
   count = std::min(count, all.size());
-  call.expect_listing(count * kShownEntryBytesMin, count * kShownEntryBytesMin);
+  stream.expect_entries(count);
   std::vector<StreamEntry> found = stream.entries_in(
       is_reverse ? Range{all.end - count, all.end} : Range{all.begin, all.begin + count});
   if (is_reverse) std::ranges::reverse(found);

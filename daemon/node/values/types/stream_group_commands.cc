@@ -80,10 +80,12 @@ void summarize_pending(Call& call, Stream& stream) {
       call.show(id.text());
   }
   std::vector<std::pair<std::string_view, size_t>> holders;
-  for (const auto& [name, seen_ms] : stream.consumers(call[2])) {
-    if (const size_t count = stream.pending_ranks({call[2], name}).size(); count > 0)
-      holders.emplace_back(name, count);
+  const auto consumers = stream.consumers(call[2]);
+  const Stream::Counter pending_of = stream.pending_by_consumer(call[2], consumers.size());
+  for (const auto& [name, seen_ms] : consumers) {
+    if (const size_t count = pending_of(name); count > 0) holders.emplace_back(name, count);
   }
+  expect_rows(call, holders.size(), 16);
   call.reply.array(holders.size());
   for (const auto& [name, count] : holders) {
     call.reply.array(2);
@@ -115,6 +117,7 @@ void list_pending(Call& call) {
       if (found.size() < count && idle_ms_of(call, one.second) >= idle_ms_min) found.push_back(one);
     }
   }
+  expect_rows(call, found.size(), 28);
   call.reply.array(found.size());
   for (const auto& [id, pending] : found) {
     call.reply.array(4);

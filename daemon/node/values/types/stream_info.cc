@@ -48,11 +48,13 @@ class StreamInfo {
   void list_consumers(std::string_view group) {
     if (!stream_.find_group(group)) return fail_no_group(call_);
     const auto consumers = stream_.consumers(group);
+    expect_rows(call_, consumers.size(), 64);
+    const Stream::Counter pending_of = stream_.pending_by_consumer(group, consumers.size());
     reply_.array(consumers.size());
     for (const auto& [name, seen_ms] : consumers) {
       reply_.map(4);
       text("name", name);
-      number("pending", stream_.pending_ranks({group, name}).size());
+      number("pending", pending_of(name));
       for (const char* const time : {"idle", "inactive"})
         number(time, call_.now_ms() - std::min(call_.now_ms(), seen_ms));
     }
@@ -60,12 +62,15 @@ class StreamInfo {
 
   void list_groups() {
     const auto groups = stream_.groups();
+    expect_rows(call_, groups.size(), 112);
+    const Stream::Counter consumers_of = stream_.consumers_by_group(groups.size());
+    const Stream::Counter pending_of = stream_.pending_by_group(groups.size());
     reply_.array(groups.size());
     for (const auto& [name, group] : groups) {
       reply_.map(6);
       text("name", name);
-      number("consumers", stream_.count_consumers(name));
-      number("pending", stream_.pending_ranks({name}).size());
+      number("consumers", consumers_of(name));
+      number("pending", pending_of(name));
       show_progress(group);
     }
   }
@@ -92,14 +97,14 @@ class StreamInfo {
   void describe() {
     reply_.map(10);
     show_head();
-    number("groups", stream_.groups().size());
+    number("groups", stream_.count_groups());
     show_entry_at("first-entry", 0);
     show_entry_at("last-entry", stream_.head.length - 1);
   }
 
   // Two fields.
-  void show_pending(const Stream::Holder& holder) {
-    const Range all = stream_.pending_ranks(holder);
+  void show_pending(const Stream::Holder& holder, size_t count) {
+    const Range all = count > 0 ? stream_.pending_ranks(holder) : Range();
     number("pel-count", all.size());
     const auto shown = stream_.pending_in(holder, first_of(all, count_));
     reply_.bulk("pending");
@@ -117,16 +122,21 @@ class StreamInfo {
     reply_.map(9);
     show_head();
     reply_.bulk("entries");
-    show_entries(call_, stream_.entries_in(first_of({0, stream_.head.length}, count_)));
+    const Range shown = first_of({0, stream_.head.length}, count_);
+    stream_.expect_entries(shown.size());
+    show_entries(call_, stream_.entries_in(shown));
     const auto groups = stream_.groups();
+    const Stream::Counter pending_of_group = stream_.pending_by_group(groups.size());
     reply_.bulk("groups");
     reply_.array(groups.size());
     for (const auto& [name, group] : groups) {
+      if (call_.failed()) return;
       reply_.map(7);
       text("name", name);
       show_progress(group);
-      show_pending({name});
+      show_pending({name}, pending_of_group(name));
       const auto consumers = stream_.consumers(name);
+      const Stream::Counter pending_of = stream_.pending_by_consumer(name, consumers.size());
       reply_.bulk("consumers");
       reply_.array(consumers.size());
       for (const auto& [consumer, seen_ms] : consumers) {
@@ -134,7 +144,7 @@ class StreamInfo {
         text("name", consumer);
         number("seen-time", seen_ms);
         number("active-time", seen_ms);
-        show_pending({name, consumer});
+        show_pending({name, consumer}, pending_of(consumer));
       }
     }
   }

@@ -1,5 +1,6 @@
 // XREAD and XREADGROUP. A read that finds nothing changes nothing, unless its consumer is new.
 #include <optional>
+#include <ranges>
 #include <string>
 #include <utility>
 #include <vector>
@@ -36,7 +37,7 @@ class StreamRead {
   std::string_view consumer() const { return call_[options_.group + 1]; }
   uint64_t work_to_copy(size_t key) {
     call_.limit_work();
-    return call_.value(key, ValueType::kStream).size();
+    return call_.value(key, ValueType::kStream).size() / kBytesPerWork;
   }
 
   // Behind which it reads. For a group the highest id stands for what is new to it.
@@ -84,8 +85,7 @@ class StreamRead {
   std::vector<StreamEntry> show_first(size_t key, Stream& stream, Range places) {
     if (places.size() == 0) return {};
     places = first_of(places, options_.count);
-    const uint64_t bytes_min = places.size() * kShownEntryBytesMin;
-    call_.expect_listing(bytes_min, bytes_min);
+    stream.expect_entries(places.size());
     std::vector<StreamEntry> entries = stream.entries_in(places);
     begin_stream(key);
     show_entries(call_, entries);
@@ -102,12 +102,8 @@ class StreamRead {
       return;
     }
     stream.touch_consumer(group(), consumer());
-    for (const StreamEntry& entry : entries) {
-      if (call_.failed()) return;
-      stream.advance(*state, entry.id);
-      if (!options_.acknowledges)
-        stream.set_pending(group(), entry.id, {call_.now_ms(), 1, consumer()});
-    }
+    for (const StreamEntry& entry : entries) stream.advance(*state, entry.id);
+    if (!options_.acknowledges) stream.deliver(group(), consumer(), entries);
     stream.set_group(group(), *state);
     stream.offer((unread.size() - 1) / entries.size());  // for so many more reads like this
     stream.store();
@@ -116,14 +112,17 @@ class StreamRead {
   void deliver_pending(size_t key, Stream& stream, StreamId behind) {
     const Stream::Holder holder{group(), consumer()};
     stream.touch_consumer(group(), consumer());
-    const auto held = stream.pending_in(
-        holder, first_of(stream.pending_ranks(holder, {*behind.next()}), options_.count));
+    const Range ranks = first_of(stream.pending_ranks(holder, {*behind.next()}), options_.count);
+    stream.expect_entries(ranks.size());
+    const auto held = stream.pending_in(holder, ranks);
+    const auto fields = stream.fields_of(held | std::views::keys | std::ranges::to<std::vector>());
     begin_stream(key);
     call_.reply.array(held.size());
-    for (const auto& [id, pending] : held) {
-      if (const std::optional<StreamEntry> entry = stream.find_entry(id)) {
-        show_entry(call_, *entry);
-        stream.set_pending(group(), id, {call_.now_ms(), pending.deliveries + 1, consumer()});
+    for (size_t i = 0; i < held.size() && !call_.is_void(); ++i) {
+      const auto& [id, pending] = held[i];
+      if (fields[i]) {
+        show_entry(call_, {id, *fields[i]});
+        stream.deliver_again(group(), id, pending);
       } else {
         call_.reply.array(2);
         call_.show(id.text());

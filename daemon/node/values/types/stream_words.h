@@ -11,9 +11,6 @@
 
 namespace torc::node::commands {
 
-// In a reply: an id, a field and a value.
-constexpr uint64_t kShownEntryBytesMin = 24;
-
 constexpr const char* kInvalidId = "ERR Invalid stream ID specified as stream command argument";
 
 // `sequence` is for an id that has none.

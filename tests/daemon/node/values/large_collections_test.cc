@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <array>
 #include <random>
+#include <ranges>
 #include <set>
+#include <span>
 #include <sstream>
 #include <string>
 #include <utility>
@@ -31,9 +33,8 @@ struct Database {
     for (const char* const name : kKeyNames) keys.push_back({.name = name});
   }
 
-  std::string run_step(const pb::AtomicStep& step) {
-    pb::AtomicCommand command;
-    *command.add_steps() = step;
+  // The replies, one behind the other.
+  std::string run_all(const pb::AtomicCommand& command) {
     for (runs = 1;; ++runs) {
       const std::vector<Key> before = keys;
       Keyspace keyspace{.keys = keys, .is_hurried = is_hurried, .pages = &store, .limits = limits};
@@ -41,13 +42,20 @@ struct Database {
       work = keyspace.work;
       if (!keyspace.lacks_pages && !keyspace.is_cut_short) {
         copy_pages();
-        return outcome.steps(0).error() + outcome.steps(0).value();
+        std::string replies;
+        for (const pb::StepOutcome& step : outcome.steps()) replies += step.error() + step.value();
+        return replies;
       }
       REQUIRE(std::ranges::equal(keys, before, {}, &Key::state, &Key::state));
       if (keyspace.is_cut_short) return "cut short";
       REQUIRE(!store.wished.empty());
       store.fetch();
     }
+  }
+  std::string run_step(const pb::AtomicStep& step) {
+    pb::AtomicCommand command;
+    *command.add_steps() = step;
+    return run_all(command);
   }
   void copy_pages() {
     for (Key& key : keys) {
@@ -115,6 +123,16 @@ constexpr std::array kPatterns = std::to_array<const char*>({
     "GEORADIUS z c n 1500 km COUNT c ANY", "GEOSEARCHSTORE z z FROMLONLAT c n BYRADIUS 2000 km"});
 // clang-format on
 
+// i: an id, g: a group, u: a consumer.
+// clang-format off
+constexpr std::array kStreamPatterns = std::to_array<const char*>({
+    "XADD x1 1-* m m", "XADD x1 1-* m m", "XADD x1 1-* m m", "XADD x1 MAXLEN 50 1-* m m",
+    "XDEL x1 i i", "XGROUP CREATE x1 g 0", "XGROUP SETID x1 g i", "XGROUP DELCONSUMER x1 g u",
+    "XREADGROUP GROUP g u STREAMS x1 >", "XREADGROUP GROUP g u COUNT c STREAMS x1 >",
+    "XREADGROUP GROUP g u STREAMS x1 i", "XACK x1 g * i", "XCLAIM x1 g u 0 i i", "XPENDING x1 g",
+    "XPENDING x1 g - + 100 u", "XINFO STREAM x1 FULL COUNT 0", "XINFO GROUPS x1", "XRANGE x1 i +"});
+// clang-format on
+
 std::string random_word(const std::string& kind, std::mt19937_64& random) {
   const auto number = [&](int low, int high) {
     return std::to_string(low + static_cast<int>(random() % static_cast<uint64_t>(high - low + 1)));
@@ -123,6 +141,8 @@ std::string random_word(const std::string& kind, std::mt19937_64& random) {
   if (kind == "h" || kind == "l" || kind == "s" || kind == "z") return kind + number(1, 2);
   if (kind == "k") return one_of({"h1", "l1", "s1", "z1"});
   if (kind == "m") return random() % 30 == 0 ? std::string(random() % 2 * 70, 'm') : number(0, 60);
+  if (kind == "i") return "1-" + number(0, 200);
+  if (kind == "g" || kind == "u") return one_of({"b", "ab", "c"});
   if (kind == "n") return number(-25, 25);
   if (kind == "c") return number(0, 5);
   if (kind == "f") return random() % 9 == 0 ? one_of({"inf", "-inf", "0.5"}) : number(-9, 9);
@@ -132,8 +152,8 @@ std::string random_word(const std::string& kind, std::mt19937_64& random) {
   return kind;
 }
 
-Words random_command(std::mt19937_64& random) {
-  std::istringstream pattern(kPatterns[random() % kPatterns.size()]);
+Words random_command(std::mt19937_64& random, std::span<const char* const> patterns = kPatterns) {
+  std::istringstream pattern(patterns[random() % patterns.size()]);
   const Words kinds(std::istream_iterator<std::string>(pattern), {});
   const auto star = std::ranges::find(kinds, "*");
   Words words;
@@ -176,6 +196,113 @@ TEST_CASE("large collections: random commands answer as on flat ones") {
     CHECK(flat.store.written == 0);
     CHECK(paged.store.written > 1000);
   }
+}
+
+TEST_CASE("large collections: random commands answer in a transaction as one by one") {
+  for (uint64_t seed = 0; seed < 4; ++seed) {
+    std::mt19937_64 random(seed);
+    Database single(TreeLimits::tiny());
+    Database together(TreeLimits::tiny());
+    for (int round = 0; round < 8; ++round) {
+      INFO("seed ", seed, ", round ", round);
+      std::vector<Words> calls;
+      std::string replies;
+      while (calls.size() < 150) {
+        Words words = seed == 0 ? random_command(random, kStreamPatterns) : random_command(random);
+        if (words[0].contains("RAND")) continue;
+        replies += single.run(calls.emplace_back(std::move(words)));
+      }
+      REQUIRE(together.run_all(sim::command_from(calls)) == replies);
+      single.settle();
+      together.settle();
+    }
+  }
+}
+
+// Each of these is a round of commands on the key x1; # is the number of the round.
+// clang-format off
+constexpr std::array kRounds = std::to_array<const char*>({
+    "RPUSH x1 #;LINDEX x1 -1", "LPUSH x1 # #;RPOPLPUSH x1 x1;LPOP x1;LRANGE x1 0 1",
+    "HSET x1 # #;HGET x1 #", "HSETEX x1 PXAT 5000 FIELDS 1 # #;HLEN x1",
+    "SADD x1 # a#;SMOVE x1 s1 #;SISMEMBER x1 #", "ZADD x1 # # 1 a#;ZRANK x1 #;ZPOPMIN x1",
+    "SADD x1 #;RENAME x1 s1;RENAME s1 x1",
+    "XGROUP CREATE x1 g 0 MKSTREAM;XADD x1 1-* f #;XREADGROUP GROUP g c STREAMS x1 >"});
+// clang-format on
+
+TEST_CASE("large collections: ten times the commands of a transaction cost ten times the work") {
+  for (const std::string round : kRounds) {
+    const auto work_of = [&](int rounds) {
+      std::vector<Words> calls;
+      for (int i = 0; i < rounds; ++i) {
+        for (const auto call : std::views::split(round, ';')) {
+          Words& words = calls.emplace_back();
+          for (const auto word : std::views::split(call, ' ')) {
+            std::string& text = words.emplace_back(word.begin(), word.end());
+            if (text.ends_with('#'))
+              text.replace(text.size() - 1, 1, std::to_string(i) + "." + std::string(100, '0'));
+          }
+        }
+      }
+      Database database({});
+      REQUIRE(!database.run_all(sim::command_from(calls)).contains("TOOBIG"));
+      return database.work;
+    };
+    INFO(round);
+    CHECK(work_of(3000) < 20 * work_of(300));
+  }
+}
+
+TEST_CASE("large collections: a script pushes 4,000 elements, and a transaction 8,000") {
+  const std::string element(100, 'v');
+  Database database({});
+  CHECK(database.run_step(sim::script_step("for i = 1, 4000 do redis.call('RPUSH', 'l1', ARGV[1]) "
+                                           "end return redis.call('LLEN', 'l1')",
+                                           {"l1"}, {element})) == ":4000\r\n");
+  CHECK(database.work < 4000 * 1000);
+  database.settle();
+  CHECK(database.run_all(sim::command_from(std::vector(8000, Words{"RPUSH", "l1", element})))
+            .ends_with(":12000\r\n"));
+  CHECK(database.work < 8000 * 1000);
+}
+
+TEST_CASE("large collections: a transaction that aborts leaves none of its changes") {
+  Database database(TreeLimits::tiny());
+  database.fill({"RPUSH", "l1"}, 100);
+  const std::string root = database.value("l1");
+  std::vector calls(500, Words{"RPUSH", "l1", "v"});
+  calls.push_back({"MEMORY", "DOCTOR"});
+  CHECK(database.run_all(sim::command_from(calls)).starts_with("ERR torc has"));
+  CHECK(database.value("l1") == root);
+  CHECK(database.run({"LLEN", "l1"}) == ":100\r\n");
+}
+
+TEST_CASE("large collections: a backlog of a stream costs no look-up for each entry") {
+  constexpr int kCount = 5000;
+  Database database({});
+  std::vector<Words> calls{{"XGROUP", "CREATE", "x1", "g", "0", "MKSTREAM"},
+                           {"XGROUP", "CREATE", "x1", "many", "0"}};
+  for (int i = 0; i < kCount; ++i) {
+    calls.push_back({"XADD", "x1", "1-*", "f", "v"});
+    calls.push_back({"XREADGROUP", "GROUP", "many", std::to_string(i), "STREAMS", "x1", ">"});
+    calls.push_back({"XGROUP", "CREATE", "x1", std::to_string(i), "0"});
+  }
+  database.run_all(sim::command_from(calls));
+  const auto check = [&](const Words& words, const std::string& end) {
+    INFO(words[0], " ", words[1]);
+    database.settle();
+    CHECK(database.run(words).ends_with(end));
+    CHECK(database.work < 100 * kCount);
+  };
+  const std::string last = "1-4999\r\n*2\r\n$1\r\nf\r\n$1\r\nv\r\n";
+  check({"XREADGROUP", "GROUP", "g", "c", "STREAMS", "x1", ">"}, last);
+  check({"XREADGROUP", "GROUP", "g", "c", "STREAMS", "x1", "0"}, last);
+  check({"XPENDING", "x1", "g", "1-4999", "+", "1", "c"}, ":2\r\n");
+  check({"XPENDING", "x1", "many"}, "999\r\n$1\r\n1\r\n");
+  check({"XINFO", "CONSUMERS", "x1", "many"}, "inactive\r\n:0\r\n");
+  check({"XINFO", "GROUPS", "x1"}, "lag\r\n:0\r\n");
+  check({"XGROUP", "DELCONSUMER", "x1", "g", "c"}, ":5000\r\n");
+  check({"XGROUP", "DESTROY", "x1", "many"}, ":1\r\n");
+  CHECK(database.ask({"XPENDING", "x1", "g"}).front() == "0");
 }
 
 TEST_CASE("large collections: a scan meets each lasting name once, while others come and go") {
@@ -324,7 +451,15 @@ TEST_CASE("large collections: what is beyond a limit is refused at once, and cha
   }
   const std::string root = database.value("l1");
   CHECK(root.size() < 200);
-  CHECK(database.run({"RPUSH", "l1", large, large, large}).starts_with("TOOBIG the changes"));
+  const Words push{"RPUSH", "l1", large, large, large};
+  CHECK(database.run_all(sim::command_from({push, {"RENAME", "l1", "l2"}}))
+            .starts_with("TOOBIG a collection that is copied"));
+  CHECK(
+      database
+          .run_all(sim::command_from({{"COPY", "l1", "l2"}, {"RPUSH", "l2", large, large, large}}))
+          .starts_with("TOOBIG a collection that is copied"));
+  CHECK(database.run_all(sim::command_from(std::vector(15, push)))
+            .starts_with("TOOBIG the changes to collections would have more than 256 MiB"));
   CHECK(
       database.run({"RPUSH", "l1", std::string(kValueBytesMax, 'v')}).starts_with("TOOBIG an el"));
   CHECK(database.run({"SADD", "s1", large}).starts_with("TOOBIG a field or member"));
