@@ -22,6 +22,10 @@ constexpr size_t kCountBytes = sizeof(uint32_t);
 constexpr std::array<std::string_view, 6> kTypeNames = {"string", "hash", "list",
                                                         "set",    "zset", "stream"};
 
+bool has_flat_form(ValueType type) {
+  return type != ValueType::kStream && type != ValueType::kPagedString;
+}
+
 bool are_distinct(Elements names) {
   std::ranges::sort(names);
   return std::ranges::adjacent_find(names) == names.end();
@@ -63,7 +67,7 @@ std::vector<std::string> arguments_of(ValueType type, std::span<const tree::Entr
 
 std::string_view name_of(ValueType type) {
   if (type == ValueType::kCausal) return "causal";
-  return kTypeNames.at(std::to_underlying(type));
+  return kTypeNames.at(std::to_underlying(shown_type(type)));
 }
 
 std::optional<ValueType> type_named(std::string_view name) {
@@ -95,7 +99,7 @@ std::optional<Elements> decode_collection(std::string_view bytes, size_t at_most
 bool is_well_formed(ValueType type, std::string_view bytes) {
   if (type == ValueType::kString) return true;
   const auto elements = decode_collection(bytes);
-  if (!elements || type == ValueType::kStream) return false;
+  if (!elements || !has_flat_form(type)) return false;
   if (type == ValueType::kHash) return is_hash(*elements);
   if (type == ValueType::kSortedSet) return is_sorted_set(*elements);
   return type == ValueType::kList ||
@@ -133,7 +137,7 @@ Status walk_collection(ValueType type, std::string_view key, std::string_view by
 std::optional<std::string> flat_of(ValueType type, std::string_view key, std::string_view root,
                                    PageSource& pages, size_t bytes_max) {
   constexpr size_t kFrameBytesMax = 12;  // two lengths, or one and a score
-  if (type == ValueType::kStream) return std::nullopt;
+  if (!has_flat_form(type)) return std::nullopt;
   tree::OrderedMap map(key, root, &pages);
   if (map.lifetimes().count != 0) return flat_with_lifetimes(key, root, pages, bytes_max);
   const size_t size = type == ValueType::kSortedSet ? map.size() / 2 : map.size();

@@ -32,7 +32,7 @@ constexpr size_t kFixedBytesMax = kFixedBytesMin + 25;
 // What no writer can have meant; nullptr when the record makes sense.
 const char* nonsense_in(const RecordView& record) {
   if (!record.version) return "no version";
-  if (record.type > ValueType::kStream) return "no known type";
+  if (record.type > ValueType::kPagedString) return "no known type";
   if (record.tombstone && ((!record.value.empty() && record.lock.empty()) ||
                            (record.expiry_ms != 0 && record.causal.empty()) || record.is_shed ||
                            record.type != ValueType::kString)) {

@@ -14,9 +14,24 @@
 
 namespace torc::storage {
 
-// What the bytes of a value are. All but strings are collections (collection.h). No record has the
-// type kCausal: commands see a key with siblings so.
-enum class ValueType : uint8_t { kString, kHash, kList, kSet, kSortedSet, kStream, kCausal };
+// What the bytes of a value are. All but plain strings are stored as collections (collection.h),
+// and so is a string in pages (paged_string.h). No record has the type kCausal: commands see a key
+// with siblings so.
+enum class ValueType : uint8_t {
+  kString,
+  kHash,
+  kList,
+  kSet,
+  kSortedSet,
+  kStream,
+  kPagedString,
+  kCausal,
+};
+
+// As clients see it.
+constexpr ValueType shown_type(ValueType type) {
+  return type == ValueType::kPagedString ? ValueType::kString : type;
+}
 
 constexpr bool is_collection(ValueType type) {
   return type != ValueType::kString && type != ValueType::kCausal;

@@ -84,7 +84,7 @@ ScanReply join_pages(OwnersPages pages, const PageQuery& query, uint64_t now_ms)
     if (!takes(query.wanted, record.has_siblings())) return;
     if (!record.lock.empty()) {
       reply.locked.emplace_back(key);
-    } else if ((!query.type || record.type == query.type) && record.is_live(now_ms)) {
+    } else if ((!query.type || shown_type(record.type) == query.type) && record.is_live(now_ms)) {
       reply.keys.emplace_back(key);
     }
   };
