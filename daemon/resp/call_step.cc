@@ -35,4 +35,29 @@ pb::AtomicStep& add_call_step(pb::AtomicCommand& command, const node::Caller& ca
   return step;
 }
 
+node::AtomicRequest step_for_read(const node::GetRequest& get, node::Caller caller,
+                                  std::string words) {
+  node::AtomicRequest atomic{get.key, {}, get.level};
+  atomic.is_single_read = true;
+  caller.database = storage::database_of(get.key);
+  add_call_step(atomic.command, caller, std::move(words), true);
+  return atomic;
+}
+
+node::AtomicRequest steps_for_get(const node::GetRequest& get, node::Protocol protocol,
+                                  bool with_expiry) {
+  const auto words_of = [&get](std::string_view command) {
+    storage::CollectionWriter words;
+    words.add(command);
+    words.add(storage::plain_name(get.key));
+    return words.take();
+  };
+  const node::Caller caller{.protocol = protocol,
+                            .database = storage::database_of(get.key),
+                            .is_tracked = get.chain.is_tracked};
+  node::AtomicRequest atomic = step_for_read(get, caller, words_of(get.is_mget ? "MGET" : "GET"));
+  if (with_expiry) add_call_step(atomic.command, caller, words_of("PEXPIRETIME"), true);
+  return atomic;
+}
+
 }  // namespace torc::resp

@@ -147,7 +147,8 @@ MultiKeyCommand::Part MultiKeyCommand::next_single(const Arguments& arguments,
                              .level = level_,
                              .wanted = node::ValueKind::kAny,
                              .chain = {.is_tracked = is_tracked},
-                             .is_watch = verb_ == Verb::kWatch},
+                             .is_watch = verb_ == Verb::kWatch,
+                             .is_mget = verb_ == Verb::kGet},
             part_rendering(), key.size()};
   }
   node::PutRequest put;

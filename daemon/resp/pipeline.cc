@@ -27,6 +27,11 @@ node::Reply refused_at_stop() {
   return node::ErrorReply{node::ErrorReply::kUnavailable, "this daemon is stopping"};
 }
 
+// TYPE has none, and a weak read is to stay one round.
+bool has_work(const node::GetRequest& get) {
+  return get.wanted == node::ValueKind::kPlain && get.level == node::Level();
+}
+
 }  // namespace
 
 Pipeline::Pipeline(uint32_t session_id, const SessionLimits& limits, SessionEnv& env,
@@ -73,7 +78,9 @@ void Pipeline::add(Rendering rendering, Protocol protocol, node::Request&& reque
 void Pipeline::add_call(ReadCall call, Protocol protocol, node::Request&& request, size_t bytes) {
   waiting_bytes_ += call.words.size();
   calls_.push_back(std::move(call));
+  const bool reads_string = std::get<node::GetRequest>(request).wanted == node::ValueKind::kPlain;
   add(Rendering::kCall, protocol, std::move(request), bytes);
+  if (meets_pages_ && reads_string) leave_to_node(end() - 1);
 }
 
 void Pipeline::make_barrier() {
@@ -266,10 +273,21 @@ void Pipeline::on_reply(node::RequestId id, node::Reply&& reply) {
   Entry& running = entry(sequence);
   assert(running.state == State::kRunning);
   if (const auto* const large = std::get_if<node::LargeReply>(&reply)) {
+    const uint32_t behind = sequence + 1 + running.sharers;
     put_back(sequence);
-    wait_for_permit(sequence, large->bytes);
-    if (running.rendering == Rendering::kCall && large->bytes > node::kQuickWorkMax)
-      leave_call_to_node(sequence);
+    if (large->is_paged) {
+      meets_pages_ |= running.rendering == Rendering::kCall;
+      for (; sequence != behind; ++sequence) {
+        leave_to_node(sequence);
+        node::chain_of(std::get<node::Request>(entry(sequence).content))->is_counted = true;
+      }
+    } else {
+      wait_for_permit(sequence, large->bytes);
+      if (running.rendering == Rendering::kCall && large->bytes > node::kQuickWorkMax &&
+          has_work(std::get<node::GetRequest>(std::get<node::Request>(running.content)))) {
+        leave_to_node(sequence);
+      }
+    }
   } else if (const auto* const returned = std::get_if<node::ReturnedReply>(&reply);
              returned != nullptr && is_blocked_) {
     block_again(sequence, std::move(*returned->request));
@@ -336,21 +354,21 @@ void Pipeline::block_again(uint32_t sequence, node::Request&& request) {
   blocked.permit = {};
 }
 
-void Pipeline::leave_call_to_node(uint32_t sequence) {
-  auto call = calls_.begin();
-  for (uint32_t earlier = head_; earlier != sequence; ++earlier) {
-    if (entry(earlier).rendering == Rendering::kCall) ++call;
-  }
+void Pipeline::leave_to_node(uint32_t sequence) {
   Entry& large = entry(sequence);
   auto& request = std::get<node::Request>(large.content);
-  auto& get = std::get<node::GetRequest>(request);
-  // TYPE has no work, and a step would need a majority at any level.
-  if (get.wanted != node::ValueKind::kPlain || get.level != node::Level()) return;
-  node::AtomicRequest atomic{std::move(get.key), {}, get.level};
+  const auto& get = std::get<node::GetRequest>(request);
+  if (large.rendering != Rendering::kCall) {
+    request = steps_for_get(get, large.protocol, large.rendering == Rendering::kValueAndExpiry);
+    return;
+  }
+  auto call = calls_.end();
+  for (uint32_t later = sequence; later != end(); ++later) {
+    if (entry(later).rendering == Rendering::kCall) --call;
+  }
   waiting_bytes_ -= call->words.size();
-  add_call_step(atomic.command, call->caller, std::move(call->words), true);
+  request = step_for_read(get, call->caller, std::move(call->words));
   calls_.erase(call);
-  request = std::move(atomic);
   large.rendering = Rendering::kReply;
 }
 

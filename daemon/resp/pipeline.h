@@ -178,8 +178,8 @@ class Pipeline {
   void wait_for_permit(uint32_t sequence, size_t bytes);
   // A blocked command comes again: with a permit, or without the one that it has.
   void block_again(uint32_t sequence, node::Request&& request);
-  // A read of a large value becomes a step, which the Node runs on another thread.
-  void leave_call_to_node(uint32_t sequence);
+  // A read of a large value becomes a step: the Node has pages, and other threads.
+  void leave_to_node(uint32_t sequence);
   void complete(uint32_t sequence, node::Reply&& reply);
 
   // Writes all answers that are next in order (pipeline_output.cc).
@@ -222,6 +222,7 @@ class Pipeline {
   std::deque<std::vector<QueuedAnswer>> transactions_;
   std::list<ReadCall> calls_;  // likewise, of those with kCall
   MessageQueue messages_;      // they get no place while an array is being sent
+  bool meets_pages_ = false;   // one of these has: further ones are steps, which spares a round
   bool has_barrier_ = false;   // the newest entry is one
   Burst burst_;                // no answer is written while it has a refusal
   Gather gather_;

@@ -66,12 +66,25 @@ void render_step(Rendering rendering, pb::StepOutcome& step, ReplyWriter& writer
   writer.raw_from(*step.mutable_value());
 }
 
+// Those of one command, from `first` on. Returns how many they are.
+int render_steps(Rendering rendering, pb::AtomicOutcome& outcome, int first, ReplyWriter& writer) {
+  const bool is_pair = rendering == Rendering::kValueAndExpiry;
+  if (is_pair && outcome.steps(first).error().empty()) {
+    writer.array(2);
+    writer.raw(outcome.steps(first++).value());
+  }
+  render_step(rendering, *outcome.mutable_steps(first), writer);
+  return is_pair ? 2 : 1;
+}
+
 }  // namespace
 
 void render(Rendering rendering, node::Reply& reply, ReplyWriter writer) {
   if (const auto* error = std::get_if<node::ErrorReply>(&reply)) return writer.error(*error);
-  if (auto* const atomic = std::get_if<node::AtomicReply>(&reply))
-    return render_step(rendering, *atomic->outcome.mutable_steps(0), writer);
+  if (auto* const atomic = std::get_if<node::AtomicReply>(&reply)) {
+    render_steps(rendering, atomic->outcome, 0, writer);
+    return;
+  }
   switch (rendering) {
     case Rendering::kReply: {
       const auto* const subscribed = std::get_if<node::SubscribeReply>(&reply);
@@ -183,16 +196,7 @@ void render_transaction(const std::vector<QueuedAnswer>& answers, node::Reply& r
       writer.raw(answer.text);
       continue;
     }
-    pb::StepOutcome& first = *atomic.outcome.mutable_steps(step++);
-    const bool is_pair = answer.rendering == Rendering::kValueAndExpiry;
-    if (is_pair && first.error().empty()) {
-      writer.array(2);
-      writer.raw(first.value());
-      render_step(answer.rendering, *atomic.outcome.mutable_steps(step), writer);
-    } else {
-      render_step(answer.rendering, first, writer);
-    }
-    step += is_pair ? 1 : 0;
+    step += render_steps(answer.rendering, atomic.outcome, step, writer);
   }
 }
 

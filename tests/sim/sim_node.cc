@@ -9,8 +9,10 @@
 #include "daemon/node/base/durable_counter.h"
 #include "daemon/node/base/frame.h"
 #include "daemon/node/epochs/durable_state.h"
+#include "daemon/resp/call_step.h"
 #include "storage/key_codec.h"
 #include "storage/record.h"
+#include "tests/sim/calls.h"
 #include "tests/sim/describe.h"
 #include "tests/sim/entries.h"
 
@@ -408,6 +410,17 @@ std::string SimNode::peek(uint32_t partition, std::string_view key) {
   return disk_.peek(storage::data_key(partition, key));
 }
 
+void SimNode::ask_again(node::RequestId id, node::Request request) {
+  carried_at_ = world_.queue.now();
+  world_.queue.after({}, [this, id, again = std::move(request), life = life_] {
+    if (life != life_) return;
+    input([this, id, again] {
+      node_->on_command(id, node::Request(again), now());
+      after_input();
+    });
+  });
+}
+
 void SimNode::answer(node::RequestId id, node::Reply reply) {
   record(EventKind::kAnswer, {reinterpret_cast<const char*>(&id), sizeof(id)});
   if (world_.trace.verbose()) {
@@ -417,16 +430,18 @@ void SimNode::answer(node::RequestId id, node::Reply reply) {
   auto read = small_reads_.extract(id);
   if (const auto* const large = std::get_if<node::LargeReply>(&reply); large && read) {
     read.mapped().bytes_max = std::max(large->bytes, 2 * read.mapped().bytes_max);
-    carried_at_ = world_.queue.now();
     const node::GetRequest& again = small_reads_.insert(std::move(read)).position->second;
-    world_.queue.after({}, [this, id, again, life = life_] {
-      if (life != life_) return;
-      input([this, id, again] {
-        node_->on_command(id, again, now());
-        after_input();
-      });
-    });
-    return;
+    if (!large->is_paged) return ask_again(id, again);
+    return ask_again(id, resp::steps_for_get(again, node::Protocol::kResp2, true));
+  }
+  if (const auto* const steps = std::get_if<node::AtomicReply>(&reply); steps && read) {
+    const std::string& bulk = steps->outcome.steps(0).value();
+    if (!bulk.starts_with('$') || bulk.starts_with("$-1"))  // it is no string any more
+      return ask_again(id, small_reads_.insert(std::move(read)).position->second);
+    const int64_t expiry_ms = std::stoll(steps->outcome.steps(1).value().substr(1));
+    reply = node::GetReply{.found = true,
+                           .record = words_in(bulk).front(),
+                           .expires_at_ms = std::max<int64_t>(expiry_ms, 0)};
   }
   unanswered_ -= !std::holds_alternative<node::MessageReply>(reply);
   world_.host.on_answer(index_, id, std::move(reply));

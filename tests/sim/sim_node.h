@@ -163,6 +163,7 @@ class SimNode : public node::Env, public NetworkEndpoint {
   bool send(const Address& to, node::Channel channel, const pb::Envelope& message) override;
   void submit(storage::StorageRequest request) override;
   void answer(node::RequestId id, node::Reply reply) override;
+  void ask_again(node::RequestId id, node::Request request);
   uint64_t random() override { return random_.next(); }
   std::string peek(uint32_t partition, std::string_view key) override;
   void set_cluster(uint64_t cluster_id) override { cluster_id_ = cluster_id; }
@@ -211,7 +212,8 @@ class SimNode : public node::Env, public NetworkEndpoint {
   bool is_draining_ = false;
   size_t unanswered_ = 0;  // requests of this life
 
-  // Reads that were first asked for as small ones, as a session does.
+  // Reads that were first asked for as small ones, as a session does. A string in pages is then
+  // read by steps, and its GetReply has no version.
   std::map<node::RequestId, node::GetRequest> small_reads_;
 
   bool deaf_ = false;

@@ -91,6 +91,7 @@ struct GetRequest {
   uint32_t commands = 1;  // of clients, that it stands for
   Chain chain{};
   bool is_watch = false;  // no miss is notified
+  bool is_mget = false;   // it takes any kind, and needs the bytes of a string
 };
 
 struct PutRequest {
@@ -533,6 +534,7 @@ struct GetReply {
 // Nothing was read, since it takes a permit for so many bytes.
 struct LargeReply {
   size_t bytes = 0;
+  bool is_paged = false;  // or since it is a string in pages, which only a step can read
 };
 
 // Nothing has happened: it is to be sent again when those before it in its pipeline are answered.

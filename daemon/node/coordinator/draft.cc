@@ -69,6 +69,10 @@ Outcome read_outcome(const GetRequest& request, Copy&& copy, const KeyRun& key, 
   const bool is_found = record.is_live(key.past_ms);
   const bool is_causal = record.has_siblings();
   if (is_found && !takes(request.wanted, is_causal)) return wrong_type(is_causal);
+  if (record.type == ValueType::kPagedString && is_found &&
+      (request.wanted == ValueKind::kPlain || request.is_mget)) {
+    return {LargeReply{.is_paged = true}};
+  }
   if (is_found && request.bytes_max != 0 && copy.bytes > request.bytes_max)
     return {LargeReply{copy.bytes}};
   if (request.wanted == ValueKind::kCausal) return {causal_reply(request.key, record, key.past_ms)};
