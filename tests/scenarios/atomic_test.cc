@@ -260,7 +260,7 @@ TEST_CASE("atomic: commands on large values take turns, and those on small ones 
   story.run_for(seconds(1));
   std::vector<std::string> done;
   for (const std::string& key : keys) {
-    story.submit(0, call_request({"APPEND", key, "v"}), [&done, key](const node::Reply* reply) {
+    story.submit(0, call_request({"EXPIRE", key, "1000"}), [&done, key](const node::Reply* reply) {
       if (std::holds_alternative<node::AtomicReply>(*reply)) done.push_back(key);
     });
   }

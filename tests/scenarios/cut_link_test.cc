@@ -146,8 +146,9 @@ TEST_CASE("cut link: an owner whose large answers are lost fails no command") {
     CutStory story(3);
     story.begin(3);
     const std::string key = "large" + std::to_string(k);
-    const node::AtomicRequest request{key, command_from({{"GET", key}, {"APPEND", key, "v"}})};
-    REQUIRE(story.set(0, request.key, std::string(30'000, 'v')) == "OK");
+    const std::string large(30'000, 'v');
+    const node::AtomicRequest request{key, command_from({{"GETSET", key, large}})};
+    REQUIRE(story.set(0, request.key, large) == "OK");
     for (int i = 0; i < 2; ++i)
       REQUIRE(std::holds_alternative<node::AtomicReply>(*story.call(0, request)));
     story.network().cut(1 + k % 2, 0);

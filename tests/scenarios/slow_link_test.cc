@@ -268,7 +268,7 @@ TEST_CASE("slow link: commands need no link between the owners") {
   for (int k = 0; k < 80; ++k) {
     CAPTURE(k);
     const node::AtomicRequest request =
-        call_request({"APPEND", std::to_string(k / 2), std::string(20'000, 'x')});
+        call_request({"GETSET", std::to_string(k / 2), std::string(20'000, 'x')});
     const Instant began = story.now();
     REQUIRE(std::holds_alternative<node::AtomicReply>(*story.call(0, request)));
     REQUIRE(story.now() - began < seconds(1));

@@ -67,6 +67,18 @@ Step collection_step(const std::string& key, const std::string& value, uint64_t 
   return call_step({"SORT_RO", key, "ALPHA"});
 }
 
+// Some 300 bytes take three levels of pages.
+Step text_step(const std::string& key, uint64_t dice) {
+  const char letter = static_cast<char>('a' + dice % 26);
+  if (dice < 45) return call_step({"APPEND", key, std::string(1, letter)});
+  if (dice < 70)
+    return call_step({"SETRANGE", key, std::to_string(dice), std::string(250, letter)});
+  if (dice < 85)
+    return call_step({"BITFIELD", key, "INCRBY", "u8", std::to_string(dice * 31), "1"});
+  if (dice < 93) return call_step({"GETRANGE", key, std::to_string(dice), "200"});
+  return call_step({"BITCOUNT", key});
+}
+
 }  // namespace
 
 AtomicWorkload::AtomicWorkload(Cluster& cluster, size_t clients, Random random)
@@ -211,7 +223,7 @@ void AtomicWorkload::add_steps(const Key& key, pb::AtomicCommand& command) {
       *command.add_steps() = collection_step(name, new_value(), dice);
       return;
     case kText:
-      call({"APPEND", name, std::string(1, static_cast<char>('a' + dice % 26))});
+      *command.add_steps() = text_step(name, dice);
   }
 }
 

@@ -265,7 +265,7 @@ def script_limits():
         client.fails("ERR", "EVAL", source, 0)
     client.gets(1, "EVAL", "return 1", 0)
     for other in ("limit:1", "limit:2"):
-        for last, start in ((["SETRANGE", other, str(32 * MIB), "x"], "-TOOBIG"),
+        for last, start in ((["EVAL", "redis.call('SETBIT', KEYS[1], 2^30, 1) redis.pcall('GET', KEYS[1])", "1", other], "-TOOBIG"),
                             (["EVAL", "return redis.pcall('KEYS', '*')", "0"], "-ERR the scripts of torc")):
             answer = client.all([["MULTI"], ["SET", "limit:1", "1"], ["SET", other, "1"], last, ["EXEC"]])[-1]
             expect(f"the answer to EXEC after {last}", answer[:len(start)], start)

@@ -78,7 +78,10 @@ BY_TYPE = {
         f"BITFIELD key {_OVERFLOW} {{(SET | INCRBY) {_FIELD} field_value}}",
         f"(BITFIELD | BITFIELD_RO) key {_OVERFLOW} {{GET {_FIELD}}} [SET {_FIELD} field_value]",
         "BITOP (AND | OR | XOR | NOT) key {key}",
-        "GET key",
+        "(GET | STRLEN) key",
+        "(SETBIT key far_bit bit | GETBIT key far_bit | SETRANGE key far_byte value | APPEND key value)",
+        "(GETRANGE key | BITCOUNT key | BITPOS key bit) far_byte (index | far_byte)",
+        "(BITCOUNT key | BITPOS key bit) far_bit (index | far_bit) BIT",
     ],
     "hyperloglog": [
         "PFADD key [elements | {member}]",

@@ -33,8 +33,8 @@ def is_random_pick(call):
     return call.name in ("SPOP", "SRANDMEMBER", "HRANDFIELD", "ZRANDMEMBER")
 
 
-@known("A command that would make a value larger than 16 MiB gets `TOOBIG`.")
-def _is_too_big_for_torc_alone(call):
+@known("A command that reads more than 16 MiB of a string at once gets `TOOBIG`.")
+def _makes_string_too_long_to_read(call):
     if call.name == "BITFIELD":
         offsets = (call.integer_at(i + 2) or 0 for i, word in enumerate(call.words) if word.upper() in ("SET", "INCRBY"))
         return any(_VALUE_BYTES_MAX <= offset // 8 < _REDIS_VALUE_BYTES_MAX for offset in offsets)
@@ -166,7 +166,7 @@ known("A script may change its own copy of the libraries, which no other script 
 
 
 def is_left_out(call):
-    return _is_too_big_for_torc_alone(call) or _has_open_order(call) or _meets_fault_of_valkey(call) or _stores_any_places(call)
+    return _makes_string_too_long_to_read(call) or _has_open_order(call) or _meets_fault_of_valkey(call) or _stores_any_places(call)
 
 
 def _with_zero_behind(reply, names):

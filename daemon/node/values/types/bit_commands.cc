@@ -1,7 +1,8 @@
 // The commands on the bits of a string. Bit 0 is the highest of the first byte.
 #include <algorithm>
 #include <bit>
-#include <functional>
+#include <cstring>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -9,7 +10,7 @@
 
 #include "daemon/node/values/types/bit_field.h"
 #include "daemon/node/values/types/commands.h"
-#include "daemon/node/values/types/helpers.h"
+#include "daemon/node/values/types/string_value.h"
 
 namespace torc::node::commands {
 namespace {
@@ -27,22 +28,6 @@ size_t bit_offset(Call& call, size_t i, std::optional<size_t> bits = {}) {
   const size_t offset = static_cast<size_t>(number.value_or(0)) * (counts_fields ? *bits : 1);
   if (!number || offset > UINT32_MAX) call.fail(kBadOffset);
   return call.failed() ? 0 : offset;
-}
-
-// The string of the first key, filled with zeros up to so many bytes. Null after an error.
-std::string* string_to_change(Call& call, size_t bytes_min) {
-  const size_t before = call.value(1, ValueType::kString).size();
-  const size_t bytes = std::max(before, bytes_min);
-  if (bytes > kValueBytesMax || bytes - before > call.keyspace.zeros_left)
-    call.fail("TOOBIG value of " + std::to_string(bytes) + " bytes, at most " +
-              std::to_string(kValueBytesMax));
-  call.reveal();
-  if (call.failed()) return nullptr;
-  call.keyspace.zeros_left -= bytes - before;
-  Key& key = call.key(1);
-  std::string& value = key.state.value ? *key.state.value : key.state.value.emplace();
-  value.resize(bytes);
-  return &value;
 }
 
 struct FieldOperation {
@@ -96,44 +81,106 @@ std::vector<FieldOperation> field_operations(Call& call) {
   return operations;
 }
 
-// Answers it, too. `value` is that of the first key.
-void run_field_operation(Call& call, const FieldOperation& operation, std::string& value,
-                         bool& has_changed) {
-  const auto& [verb, field, number, overflow] = operation;
-  const int64_t before = field.read(value);
-  if (verb == FieldOperation::Verb::kGet) return call.reply.integer(before);
-  const bool adds = verb == FieldOperation::Verb::kAdd;
-  const auto after = adds ? field.add(before, number, overflow) : field.fit(number, overflow);
-  if (!after) return call.reply.null();
-  call.reply.integer(adds ? *after : before);
-  field.write(value, *after);
-  has_changed |= *after != before;
+// The fields of the first key's string, as the operations of one command leave them.
+class FieldEditor {
+ public:
+  explicit FieldEditor(Call& call) : call_(call), string_(call, 1) { call.reveal(); }
+
+  // Answers it, too.
+  void run(const FieldOperation& operation) {
+    const auto& [verb, placed, number, overflow] = operation;
+    const size_t first = placed.offset / 8;
+    const BitField field{placed.offset % 8, placed.bits, placed.is_signed};
+    std::string bytes = string_.read({first, placed.bytes()});
+    for (auto at = changed_.lower_bound(first); at != changed_.end() && at->first < placed.bytes();
+         ++at) {
+      bytes[at->first - first] = at->second;
+    }
+    const int64_t before = field.read(bytes);
+    if (verb == FieldOperation::Verb::kGet) return call_.reply.integer(before);
+    size_min_ = std::max(size_min_, placed.bytes());
+    const bool adds = verb == FieldOperation::Verb::kAdd;
+    const auto after = adds ? field.add(before, number, overflow) : field.fit(number, overflow);
+    if (!after) return call_.reply.null();
+    call_.reply.integer(adds ? *after : before);
+    if (*after == before) return;
+    field.write(bytes, *after);
+    for (size_t i = 0; i < bytes.size(); ++i) changed_[first + i] = bytes[i];
+  }
+
+  // Ends the object's use.
+  void store() {
+    if (size_min_ == 0 || (size_min_ <= string_.size() && changed_.empty())) return;
+    std::vector<Extent> parts;
+    parts.reserve(changed_.size());
+    for (const auto& [offset, byte] : changed_) parts.push_back({offset, {&byte, 1}});
+    string_.write(parts, size_min_);
+    call_.notify(1, "setbit");
+  }
+
+ private:
+  Call& call_;
+  StringValue string_;
+  std::map<size_t, char> changed_;  // by offset
+  size_t size_min_ = 0;             // up to the last field that was to be written
+};
+
+// The bytes in which these bits are.
+Range bytes_of_bits(Range bits) {
+  return {bits.begin / 8, (bits.end + 7) / 8};
 }
 
-// `bytes`: up to the last field that is written.
-void change_fields(Call& call, std::span<const FieldOperation> operations, size_t bytes) {
-  bool has_changed = bytes > call.value(1, ValueType::kString).size();
-  std::string* const value = string_to_change(call, bytes);
-  if (value == nullptr) return;
-  for (const FieldOperation& operation : operations)
-    run_field_operation(call, operation, *value, has_changed);
-  call.key(1).is_written |= has_changed;
-  if (has_changed) call.notify(1, "setbit");
-}
-
-// Zeros follow the source. REQUIRES: it is no longer than the result.
-template <typename Operator>
-void combine_bits(std::string& result, std::string_view source, Operator combine) {
-  const auto rest = std::ranges::transform(result, source, result.begin(), combine).out;
-  std::transform(rest, result.end(), rest, [combine](char byte) { return combine(byte, 0); });
-}
-
-// The bits of byte number `byte` that are in the range and equal to `bit`.
-uint8_t bits_in(std::string_view value, size_t byte, Range bits, bool bit) {
-  unsigned found = static_cast<uint8_t>(bit ? value[byte] : ~value[byte]);
-  if (byte == bits.begin / 8) found &= 0xffu >> bits.begin % 8;
-  if (byte == bits.end / 8) found &= ~(0xffu >> bits.end % 8);
+// Those bits of the byte at this offset that are in the range.
+uint8_t bits_in(char byte, size_t offset, Range bits) {
+  unsigned found = static_cast<uint8_t>(byte);
+  if (offset == bits.begin / 8) found &= 0xffu >> bits.begin % 8;
+  if (offset == bits.end / 8) found &= ~(0xffu >> bits.end % 8);
   return static_cast<uint8_t>(found);
+}
+
+// REQUIRES: it is not empty, and within bytes_of_bits().
+size_t count_ones(Extent extent, Range bits) {
+  const auto& [offset, bytes] = extent;
+  const size_t last = bytes.size() - 1;
+  size_t count = std::popcount(bits_in(bytes.front(), offset, bits));
+  size_t at = 1;
+  for (uint64_t word = 0; at + sizeof word <= last; at += sizeof word) {
+    std::memcpy(&word, bytes.data() + at, sizeof word);
+    count += std::popcount(word);
+  }
+  for (; at <= last; ++at) count += std::popcount(bits_in(bytes[at], offset + at, bits));
+  return count;
+}
+
+// It looks at ever larger parts, so it reads few pages beyond its answer.
+std::optional<size_t> find_bit(Call& call, StringValue& string, Range bits, bool bit) {
+  constexpr size_t kFirstPartBytes = 4096;
+  static constexpr char kZero = 0;
+  const Range bytes = bytes_of_bits(bits);
+  std::optional<size_t> found;
+  const auto look = [&](Extent extent) {
+    for (size_t at = extent.offset; at < extent.end() && !found; ++at, ++call.keyspace.work) {
+      const char byte = extent.bytes[at - extent.offset];
+      if (const uint8_t equal = bits_in(bit ? byte : static_cast<char>(~byte), at, bits);
+          equal != 0)
+        found = 8 * at + std::countl_zero(equal);
+    }
+  };
+  size_t next = bytes.begin;
+  const auto pass_zeros = [&](size_t end) {
+    if (next < end) look({next, {&kZero, 1}});
+    next = end;
+  };
+  for (size_t part = kFirstPartBytes; next < bytes.end && !found && !call.is_void(); part *= 4) {
+    const size_t end = std::min(next + part, bytes.end);
+    string.visit({next, end}, [&](Extent stored) {
+      pass_zeros(stored.offset);
+      look(stored);
+      next = stored.end();
+    });
+    pass_zeros(end);
+  }
+  return found;
 }
 
 // How many bits the indexes count, by the word BYTE or BIT.
@@ -145,70 +192,33 @@ size_t unit_at(Call& call, size_t i) {
 }  // namespace
 
 void getbit(Call& call) {
-  const BitField field{bit_offset(call, 2)};
-  call.reply.integer(field.read(call.value(1, ValueType::kString)));
+  const size_t offset = bit_offset(call, 2);
+  const std::string byte = StringValue(call, 1).read({offset / 8, offset / 8 + 1});
+  call.reply.integer(BitField{offset % 8}.read(byte));
 }
 
 void setbit(Call& call) {
   const BitField field{bit_offset(call, 2)};
   const int64_t bit = call.integer(3, kBadBit);
   if (bit != 0 && bit != 1) call.fail(kBadBit);
-  const FieldOperation operation{FieldOperation::Verb::kSet, field, bit};
-  change_fields(call, {&operation, 1}, field.bytes());
+  FieldEditor editor(call);
+  editor.run({FieldOperation::Verb::kSet, field, bit});
+  editor.store();
 }
 
 void bitfield(Call& call) {
   constexpr size_t kAnswerBytesMax = 23;  // of one operation
   const std::vector<FieldOperation> operations = field_operations(call);
-  size_t bytes = 0;  // up to the last field that is written
   for (const FieldOperation& operation : operations) {
-    if (operation.verb != FieldOperation::Verb::kGet)
-      bytes = std::max(bytes, operation.field.bytes());
+    if (operation.verb != FieldOperation::Verb::kGet && call.is(0, "BITFIELD_RO"))
+      call.fail("ERR BITFIELD_RO only supports the GET subcommand");
     call.keyspace.work += operation.field.bits;
   }
-  if (bytes > 0 && call.is(0, "BITFIELD_RO"))
-    call.fail("ERR BITFIELD_RO only supports the GET subcommand");
   if (operations.size() * kAnswerBytesMax > call.keyspace.room) call.fail(kTooMuch);
   call.reply.array(operations.size());
-  if (bytes == 0) {
-    const std::string_view value = call.value(1, ValueType::kString);
-    call.reveal();
-    for (const FieldOperation& operation : operations)
-      call.reply.integer(operation.field.read(value));
-  } else {
-    change_fields(call, operations, bytes);
-  }
-}
-
-void bitop(Call& call) {
-  constexpr size_t kFirstSource = 3;
-  const bool negates = call.is(1, "NOT");
-  if (!negates && !call.is(1, "AND") && !call.is(1, "OR") && !call.is(1, "XOR"))
-    call.fail(kSyntaxError);
-  if (negates && call.size() > kFirstSource + 1)
-    call.fail("ERR BITOP NOT must be called with a single source key.");
-  size_t bytes = 0;
-  for (size_t i = kFirstSource; i < call.size(); ++i)
-    bytes = std::max(bytes, call.value(i, ValueType::kString).size());
-  const uint64_t work = (call.size() - kFirstSource) * bytes / 4;
-  if (work > kAllWorkMax) call.fail(kTooMuchWork);
-  if (call.failed()) return;
-  call.keyspace.work += work;
-
-  std::string result(bytes, negates || call.is(1, "AND") ? '\xff' : '\0');
-  for (size_t i = kFirstSource; i < call.size(); ++i) {
-    const std::string_view source = call.value(i, ValueType::kString);
-    if (call.is(1, "AND")) {
-      combine_bits(result, source, std::bit_and<char>());
-    } else if (call.is(1, "OR")) {
-      combine_bits(result, source, std::bit_or<char>());
-    } else {
-      combine_bits(result, source, std::bit_xor<char>());
-    }
-  }
-  call.show_count(bytes);
-  call.put(2, bytes > 0 ? AtomicState{std::move(result)} : AtomicState());
-  call.notify_stored(2, "set");
+  FieldEditor editor(call);
+  for (size_t i = 0; i < operations.size() && !call.failed(); ++i) editor.run(operations[i]);
+  editor.store();
 }
 
 void bitcount(Call& call) {
@@ -216,13 +226,14 @@ void bitcount(Call& call) {
   const int64_t first = call.size() > 2 ? call.integer(2) : 0;
   const size_t unit = unit_at(call, 4);
   const int64_t last = call.size() > 3 ? call.integer(3) : -1;
-  const std::string_view value = call.value(1, ValueType::kString);
-  const Range units = byte_range_of(first, last, 8 * value.size() / unit);
+  StringValue string(call, 1);
+  const Range units = byte_range_of(first, last, 8 * string.size() / unit);
   const Range bits{units.begin * unit, units.end * unit};
   size_t count = 0;
-  for (size_t byte = bits.begin / 8; 8 * byte < bits.end; ++byte)
-    count += std::popcount(bits_in(value, byte, bits, true));
-  call.keyspace.work += bits.size() / 8;
+  string.visit(bytes_of_bits(bits), [&](Extent stored) {
+    count += count_ones(stored, bits);
+    call.keyspace.work += stored.bytes.size() / 16;
+  });
   call.show_count(count);
 }
 
@@ -233,16 +244,12 @@ void bitpos(Call& call) {
   const int64_t first = call.size() > 3 ? call.integer(3) : 0;
   const size_t unit = unit_at(call, 5);
   const int64_t last = call.size() > 4 ? call.integer(4) : -1;
-  const std::string_view value = call.value(1, ValueType::kString);
+  StringValue string(call, 1);
   if (!call.exists(1)) return call.reply.integer(-bit);
-  const size_t size = 8 * value.size() / unit;
+  const size_t size = 8 * string.size() / unit;
   const Range units = range_of(first, last < -static_cast<int64_t>(size) ? 0 : last, size);
   const Range bits{units.begin * unit, units.end * unit};
-  call.keyspace.work += bits.size() / 8;
-  for (size_t byte = bits.begin / 8; 8 * byte < bits.end; ++byte) {
-    if (const uint8_t found = bits_in(value, byte, bits, bit == 1); found != 0)
-      return call.show_count(8 * byte + std::countl_zero(found));
-  }
+  if (const auto found = find_bit(call, string, bits, bit == 1)) return call.show_count(*found);
   // Without an end, zeros follow the value.
   const bool finds_padding = bit == 0 && call.size() <= 4 && bits.size() > 0;
   finds_padding ? call.show_count(bits.end) : call.reply.integer(-1);

@@ -10,6 +10,7 @@
 #include "daemon/node/values/types/list.h"
 #include "daemon/node/values/types/sorted_set.h"
 #include "daemon/node/values/types/stream.h"
+#include "daemon/node/values/types/string_value.h"
 #include "daemon/rdb/value_reader.h"
 #include "daemon/rdb/writer.h"
 #include "storage/fixed_bytes.h"
@@ -88,7 +89,7 @@ class Restorer final : public storage::StreamVisitor {
     if (!call_.spend(work_to_sort(count_))) return;
     const std::string flat = parts_.take();
     Elements parts = *storage::decode_collection(flat);
-    if (type_ == ValueType::kString) return call_.put(1, {std::string(parts.front())});
+    if (type_ == ValueType::kString) return store_string(parts.front());
     type_ == ValueType::kStream ? store_stream(parts) : store_collection(std::move(parts));
   }
 
@@ -148,11 +149,8 @@ class Restorer final : public storage::StreamVisitor {
   void add(const rdb::Element& element) {
     const auto& [name, value, score, expiry_ms] = element;
     check_size("a field or member", name.size(), storage::kNameBytesMax);
-    if (type_ == ValueType::kString) {
-      check_size("the value", value.size(), kValueBytesMax);
-    } else {
+    if (type_ != ValueType::kString)
       check_size("an element", name.size() + value.size(), storage::kElementBytesMax);
-    }
     if (type_ == ValueType::kHash) {
       constexpr size_t kLifetimeBytes = 64;  // of its two entries, beside the name in each
       has_lifetimes_ |= expiry_ms != 0;
@@ -164,6 +162,13 @@ class Restorer final : public storage::StreamVisitor {
     if (!has_room(name.size() + value.size())) return;
     if (type_ == kSortedSet) return parts_.add(score + 0.0, name);  // -0 becomes 0
     parts_.add(type_ == ValueType::kSet ? name : value);
+  }
+
+  void store_string(std::string_view bytes) {
+    if (bytes.size() <= kValueBytesMax) return call_.put(1, {std::string(bytes)});
+    storage::paged_string::Writer root(bytes.size(), call_.keyspace.limits);
+    root.add({0, bytes});
+    call_.put(1, {root.take(bytes.size()), 0, ValueType::kPagedString});
   }
 
   void store_collection(Elements parts) {
@@ -250,16 +255,15 @@ RestoreOptions restore_options(Call& call) {
 void dump(Call& call) {
   call.reveal();
   if (!call.exists(1)) return call.reply.null();
-  const ValueType type = call.key(1).state.type;
+  const ValueType type = shown_type(call.key(1).state.type);
   std::string payload(1, rdb::code_of(type));
   uint16_t version = rdb::kPlainVersion;
   if (type == ValueType::kStream) {
     dump_stream(call, payload, version);
   } else if (storage::is_collection(type)) {
     dump_collection(call, type, payload, version);
-  } else if (const auto value = call.value(1, ValueType::kString);
-             call.spend(value.size() / kBytesPerWork)) {
-    rdb::append_string(payload, value);
+  } else if (StringValue string(call, 1); call.spend(string.size() / kBytesPerWork)) {
+    rdb::append_string(payload, string.view(string.all()));
   }
   if (call.is_void()) return;
   rdb::seal_payload(payload, version);

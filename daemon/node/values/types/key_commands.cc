@@ -18,6 +18,7 @@ std::string_view encoding_of(const AtomicState& state) {
   constexpr size_t kEmbeddedBytesMax = 44;
   const std::string& value = *state.value;
   if (state.type == ValueType::kStream) return "stream";
+  if (state.type == ValueType::kPagedString) return "raw";
   if (!storage::is_collection(state.type)) {
     if (value.size() > kEmbeddedBytesMax || state.type == ValueType::kCausal) return "raw";
     return parse_integer(value) ? "int" : "embstr";

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "daemon/node/values/types/commands.h"
+#include "daemon/node/values/types/string_value.h"
 
 namespace torc::node::commands {
 namespace {
@@ -81,16 +82,19 @@ struct LcsOptions {
 void lcs(Call& call) {
   constexpr size_t kCellsMax = 128 << 20;  // as in Valkey
   for (const size_t i : {1, 2}) {
-    if (call.exists(i) && call.key(i).state.type != ValueType::kString)
+    if (call.exists(i) && shown_type(call.key(i).state.type) != ValueType::kString)
       call.fail("ERR The specified keys must contain string values");
   }
   const LcsOptions options = LcsOptions::of(call);
-  const std::string_view first = call.value(1, ValueType::kString);
-  const std::string_view second = call.value(2, ValueType::kString);
-  const size_t cells = first.size() * second.size();
+  StringValue one(call, 1);
+  StringValue other(call, 2);
+  const size_t cells = one.size() * other.size();
   if (cells > kCellsMax)
     call.fail("TOOBIG the product of the lengths of the two strings is above 134 million");
   if (!call.spend(cells / 2)) return;
+  const std::string_view first = one.view(one.all());
+  const std::string_view second = other.view(other.all());
+  if (call.is_void()) return;
 
   std::vector<CommonRun> runs = common_runs(first, second);
   std::string common;

@@ -1,6 +1,7 @@
 // SORT and SORT_RO. The keys of BY, GET and STORE are found only while they run (other_keys.h).
 #include <algorithm>
 #include <array>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -11,6 +12,7 @@
 #include "daemon/node/values/types/dictionary.h"
 #include "daemon/node/values/types/list.h"
 #include "daemon/node/values/types/sorted_set.h"
+#include "daemon/node/values/types/string_value.h"
 
 namespace torc::node::commands {
 namespace {
@@ -65,9 +67,15 @@ bool reach_for_sort(Call& call, std::string_view key) {
   return !call.failed();
 }
 
+// Copies of the strings in pages that patterns have named, by their keys.
+struct CopiedStrings {
+  std::map<std::string, std::string> by_key;
+  size_t bytes = 0;
+};
+
 // What a pattern of BY or GET stands for with this element: a string, or the field of a hash.
 std::optional<std::string_view> look_up_pattern(Call& call, std::string_view pattern,
-                                                std::string_view element) {
+                                                std::string_view element, CopiedStrings& copies) {
   if (pattern == "#") return element;
   const size_t star = pattern.find('*');
   if (star == pattern.npos) return std::nullopt;
@@ -85,10 +93,21 @@ std::optional<std::string_view> look_up_pattern(Call& call, std::string_view pat
   const AtomicState& state = inner.key(0).state;
   if (!state.value && call.notifies()) call.keyspace.notified.add(inner.key(0).name, "keymiss");
   const bool has_field = arrow < pattern.size();
-  if (!state.value || state.type != (has_field ? ValueType::kHash : ValueType::kString))
+  if (!state.value || shown_type(state.type) != (has_field ? ValueType::kHash : ValueType::kString))
     return std::nullopt;
-  if (!has_field) return *state.value;
-  const auto value = Dictionary(inner, 0, ValueType::kHash).find(pattern.substr(arrow + 2));
+  if (state.type == ValueType::kString) return *state.value;
+  std::optional<std::string_view> value;
+  if (has_field) {
+    value = Dictionary(inner, 0, ValueType::kHash).find(pattern.substr(arrow + 2));
+  } else if (const auto known = copies.by_key.find(name); known != copies.by_key.end()) {
+    value = known->second;
+  } else {
+    StringValue string(inner, 0);
+    value = copies.by_key[name] = string.view(string.all());
+    copies.bytes += value->size();
+    if (copies.bytes > TransactionRequest::kBytesMax)
+      call.fail("TOOBIG the patterns of SORT name more than 64 MiB of strings");
+  }
   if (inner.is_void()) inner.failed() ? call.fail(inner.take_error()) : call.lack_pages();
   return value;
 }
@@ -109,9 +128,11 @@ std::vector<SortedElement> elements_to_sort(Call& call) {
   return elements;
 }
 
-void sort_by_weight(Call& call, const SortOptions& options, std::vector<SortedElement>& elements) {
+void sort_by_weight(Call& call, const SortOptions& options, std::vector<SortedElement>& elements,
+                    CopiedStrings& copies) {
   for (SortedElement& element : elements) {
-    element.weight = options.by ? look_up_pattern(call, *options.by, element.name) : element.name;
+    element.weight =
+        options.by ? look_up_pattern(call, *options.by, element.name, copies) : element.name;
     if (options.is_alphabetic || !element.weight) continue;
     // Redis reads it as a C string.
     const auto number = parse_score(element.weight->substr(0, element.weight->find('\0')));
@@ -141,7 +162,8 @@ void sort(Call& call) {
     options.by.reset();
   }
   std::vector<SortedElement> elements = elements_to_sort(call);
-  if (!options.keeps_order) sort_by_weight(call, options, elements);
+  CopiedStrings copies;
+  if (!options.keeps_order) sort_by_weight(call, options, elements, copies);
   if (options.keeps_order && options.is_descending) std::ranges::reverse(elements);
 
   const size_t begin = std::min(static_cast<size_t>(options.offset), elements.size());
@@ -154,7 +176,7 @@ void sort(Call& call) {
   uint64_t stored_bytes = 0;
   for (size_t i = 0; i < results && !call.failed(); ++i) {
     const auto value = look_up_pattern(call, options.gets[i % options.gets.size()],
-                                       elements[begin + i / options.gets.size()].name);
+                                       elements[begin + i / options.gets.size()].name, copies);
     stored_bytes += 8 + value.value_or("").size();
     if (!stores) {
       value ? call.show(*value) : call.reply.null();

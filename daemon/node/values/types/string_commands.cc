@@ -6,31 +6,23 @@
 
 #include "daemon/node/values/aborts.h"
 #include "daemon/node/values/types/commands.h"
-#include "daemon/node/values/types/helpers.h"
+#include "daemon/node/values/types/string_value.h"
 #include "daemon/node/values/types/write_options.h"
 
 namespace torc::node::commands {
 namespace {
 
-constexpr ValueType kString = ValueType::kString;
+constexpr const char* kLargeValue = "TOOBIG a value has at most 16 MiB";
 
-// Of the value that the command would leave.
-void check_value_bytes(Call& call, size_t bytes) {
-  constexpr size_t kBytesMaxOfRedis = 512 << 20;
-  if (bytes > kBytesMaxOfRedis)
-    call.fail("ERR string exceeds maximum allowed size (proto-max-bulk-len)");
-  if (bytes > kValueBytesMax)
-    call.fail("TOOBIG value of " + std::to_string(bytes) + " bytes, at most " +
-              std::to_string(kValueBytesMax));
+// Of a longer string only so much is read, which is no number either.
+std::string_view text_of_number(StringValue& string) {
+  constexpr size_t kNumberBytesMax = 8 << 10;
+  return string.view({0, std::min(string.size(), kNumberBytesMax)});
 }
 
-// The first key's string, made if there is none, of which so many bytes are about to be written.
-// REQUIRES: the call has checked its type, and has not failed.
-std::string& string_to_write(Call& call, size_t bytes) {
-  Key& key = call.key(1);
-  key.is_written = true;
-  call.keyspace.work += bytes / kBytesPerWork;
-  return key.state.value ? *key.state.value : key.state.value.emplace();
+// The first key keeps its expiry.
+void store_number(Call& call, std::string text) {
+  call.put(1, {std::move(text), call.key(1).state.expires_at_ms});
 }
 
 // A write that answers the value before needs the right to read, also if there is none.
@@ -40,7 +32,9 @@ void answer_former(Call& call) {
 }
 
 bool has_string(Call& call, std::string_view expected) {
-  return call.value(1, kString) == expected && call.exists(1);
+  StringValue string(call, 1);
+  return string.size() == expected.size() && string.view(string.all()) == expected &&
+         call.exists(1);
 }
 
 // After its expiry is set, which may have ended it at once.
@@ -57,8 +51,8 @@ bool set_string(Call& call, const SetOptions& options) {
   if (options.condition == kEqual && !has_string(call, options.expected)) return false;
   Key& key = call.key(1);
   if (key.state.type == ValueType::kCausal) call.fail(kOverwritesCausalKey);
-  check_value_bytes(call, options.value.size());
-  if (call.failed()) return false;
+  if (options.value.size() > kValueBytesMax) call.fail(kLargeValue);
+  if (call.is_void()) return false;
   call.put(key, {std::string(options.value), key.state.expires_at_ms});
   if (!options.keeps_expiry) set_expiry(key, options.expiry, call.keyspace);
   notify_set(call, key, options);
@@ -71,7 +65,7 @@ bool set_pairs(Call& call, Range pairs, const SetOptions& options) {
   for (size_t i = pairs.begin; i < pairs.end; i += 2) {
     if (options.condition == (call.exists(i) ? kAbsent : kPresent)) return false;
     if (call.key(i).state.type == ValueType::kCausal) call.fail(kOverwritesCausalKey);
-    if (call[i + 1].size() > kValueBytesMax) call.fail("TOOBIG a value has at most 16 MiB");
+    if (call[i + 1].size() > kValueBytesMax) call.fail(kLargeValue);
   }
   for (size_t i = pairs.begin; i < pairs.end && !call.failed(); i += 2) {
     Key& key = call.key(i);
@@ -87,27 +81,32 @@ bool set_pairs(Call& call, Range pairs, const SetOptions& options) {
 }  // namespace
 
 void get(Call& call) {
-  call.exists(1) ? call.show(call.value(1, kString)) : call.reply.null();
+  if (!call.exists(1)) return call.reply.null();
+  StringValue string(call, 1);
+  string.show(string.all());
 }
 
 void mget(Call& call) {
   call.reply.array(call.size() - 1);
   for (size_t i = 1; i < call.size(); ++i) {
-    const AtomicState& state = call.key(i).state;
-    state.value&& state.type == kString ? call.show(*state.value) : call.reply.null();
+    if (call.exists(i) && shown_type(call.key(i).state.type) == ValueType::kString) {
+      StringValue string(call, i);
+      call.show(string.view(string.all()));
+    } else {
+      call.reply.null();
+    }
   }
 }
 
 void strlen(Call& call) {
-  call.show_count(call.value(1, kString).size());
+  call.show_count(StringValue(call, 1).size());
 }
 
 void getrange(Call& call) {
   const int64_t first = call.integer(2);
   const int64_t last = call.integer(3);
-  const std::string_view value = call.value(1, kString);
-  const Range range = byte_range_of(first, last, value.size());
-  call.show(value.substr(range.begin, range.size()));
+  StringValue string(call, 1);
+  string.show(byte_range_of(first, last, string.size()));
 }
 
 void set(Call& call) {
@@ -167,63 +166,52 @@ void getex(Call& call) {
   const Expiry expiry = getex_expiry(call);
   answer_former(call);
   Key& key = call.key(1);
-  if (call.size() == 2 || !key.state.value) return;
+  if (call.size() == 2 || !key.state.value || call.is_void()) return;
   if (!expiry.is_never() || key.state.expires_at_ms != 0) change_expiry(call, key, expiry);
 }
 
 void incr(Call& call) {
   call.reveal();
   const int64_t increment = increment_of(call);
-  const std::optional<int64_t> before = call.exists(1) ? parse_integer(call.value(1, kString)) : 0;
+  StringValue string(call, 1);
+  const std::optional<int64_t> before = call.exists(1) ? parse_integer(text_of_number(string)) : 0;
   if (!before) return call.fail(kNotAnInteger);
   int64_t sum = 0;
   if (__builtin_add_overflow(*before, increment, &sum)) call.fail(kOverflow);
   if (call.failed()) return;
   call.reply.integer(sum);
-  string_to_write(call, 0) = std::to_string(sum);
+  store_number(call, std::to_string(sum));
   call.notify(1, "incrby");
 }
 
 void incrbyfloat(Call& call) {
   call.reveal();
-  const auto before = call.exists(1) ? parse_float(call.value(1, kString)) : 0.0L;
+  StringValue string(call, 1);
+  const auto before = call.exists(1) ? parse_float(text_of_number(string)) : 0.0L;
   const auto increment = parse_float(call[2]);
   if (!before || !increment) return call.fail(kNotAFloat);
   std::optional<std::string> sum = float_text(*before + *increment);
   if (!sum) return call.fail(kNoFiniteSum);
   call.show(*sum);
-  if (call.failed()) return;
-  const size_t bytes = call[2].size() + sum->size();
-  string_to_write(call, bytes) = *std::move(sum);
+  call.keyspace.work += call[2].size() / kBytesPerWork;
+  store_number(call, *std::move(sum));
   call.notify(1);
 }
 
 void append(Call& call) {
-  const size_t bytes = call.value(1, kString).size() + call[2].size();
-  check_value_bytes(call, bytes);
-  if (call.failed()) return;
-  call.show_count(bytes);
-  string_to_write(call, call[2].size()) += call[2];
+  StringValue string(call, 1);
+  const Extent part{string.size(), call[2]};
+  call.show_count(part.end());
+  string.write({&part, 1}, part.end());
   call.notify(1);
 }
 
 void setrange(Call& call) {
-  const size_t offset = setrange_offset(call);
-  const std::string_view part = call[3];
-  const size_t before = call.value(1, kString).size();
-  if (part.empty()) return call.show_count(before);
-  const size_t end = offset + part.size();
-  const size_t after = std::max(before, end);
-  const size_t zeros = offset - std::min(offset, before);
-  check_value_bytes(call, after);
-  if (zeros > call.keyspace.zeros_left)
-    call.fail("TOOBIG the transaction would pad its value with more than 16 MiB of zeros");
-  if (call.failed()) return;
-  call.keyspace.zeros_left -= zeros;
-  call.show_count(after);
-  std::string& value = string_to_write(call, end + part.size());
-  value.resize(after);
-  value.replace(offset, part.size(), part);
+  const Extent part{setrange_offset(call), call[3]};
+  StringValue string(call, 1);
+  if (part.bytes.empty()) return call.show_count(string.size());
+  call.show_count(std::max(string.size(), part.end()));
+  string.write({&part, 1}, part.end());
   call.notify(1);
 }
 

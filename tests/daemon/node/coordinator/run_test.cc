@@ -180,12 +180,13 @@ TEST_CASE("run: the head of a record is enough only to replace its value") {
 TEST_CASE("run: long work needs another thread, and large answers end the run early") {
   const std::string large(1 << 20, 'v');
   Attempted key({.version = kBefore, .value = large});
-  CHECK(key.run({call({"APPEND", "k", "w"})}) == Need::kNothing);
-  CHECK(key.run({call({"APPEND", "k", large})}) == Need::kThread);
-  CHECK(key.run({get(), call({"APPEND", "k", "w"})}, true) == Need::kNothing);
+  CHECK(key.run({call({"SET", "k", "w", "XX"})}) == Need::kNothing);
+  CHECK(key.run({call({"SET", "k", large, "XX"})}) == Need::kThread);
+  CHECK(key.run({call({"APPEND", "k", "w"})}) == Need::kThread);  // it moves into pages
+  CHECK(key.run({get(), call({"SET", "k", "w", "XX"})}, true) == Need::kNothing);
   CHECK(key.done.outcomes.size() == 2);
   key.done.may_stop_early = true;
-  key.run({get(), call({"APPEND", "k", "w"})}, true);
+  key.run({get(), call({"SET", "k", "w", "XX"})}, true);
   CHECK(key.done.outcomes.size() == 1);
   CHECK(key.facts.record.empty());
 }

@@ -23,15 +23,6 @@ std::string run(const Words& words, Key& key, bool may_read = true) {
   return outcome.steps(0).error() + outcome.steps(0).value();
 }
 
-TEST_CASE("bits: a field beyond the largest value is refused, with the fields before it") {
-  Key key{.state = {"a"}};
-  const std::string last = std::to_string(8 * kValueBytesMax - 1);
-  CHECK(run({"BITFIELD", "k", "SET", "u8", "0", "1", "SET", "u2", last, "1"}, key)
-            .starts_with("TOOBIG"));
-  CHECK(key.state.value == "a");
-  CHECK(run({"BITFIELD", "k", "SET", "u1", last, "1"}, key) == "*1\r\n:0\r\n");
-}
-
 TEST_CASE("bits: BITFIELD needs the right to read") {
   Key key{.state = {"a"}};
   CHECK(run({"BITFIELD", "k", "GET", "u8", "0"}, key, false).starts_with("NOPERM"));
@@ -57,6 +48,15 @@ TEST_CASE("bits: BITOP cannot go through one large value without end") {
   words.resize(1000, "k");
   CHECK(run(words, key) == kTooMuchWork);
   CHECK(!key.is_written);
+}
+
+TEST_CASE("hyperloglog: a remembered count is that of the same bytes") {
+  Key key;
+  for (int count = 1; count <= 50; ++count) {
+    run({"PFADD", "k", std::to_string(count)}, key);
+    const std::string merged = run({"PFCOUNT", "k", "k"}, key);
+    for (int read = 0; read < 2; ++read) CHECK(run({"PFCOUNT", "k"}, key) == merged);
+  }
 }
 
 TEST_CASE("hyperloglog: a rank beyond the sparse encoding makes it dense, and the others stay") {

@@ -149,7 +149,7 @@ TEST_CASE("restore: what no command could have made is refused") {
 TEST_CASE("restore: a small payload cannot take much memory or time") {
   OneKey one;
   CHECK(one.restore('\0' + compressed_zeros(65 << 20)).contains("TOOBIG the payload unpacks"));
-  CHECK(one.restore('\0' + compressed_zeros(17 << 20)).starts_with("TOOBIG the value"));
+  CHECK(OneKey().restore('\0' + compressed_zeros(17 << 20)) == kOk);
 
   // Each entry repeats the long name of its node.
   rdb::ListpackWriter node;

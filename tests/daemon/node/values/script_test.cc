@@ -55,7 +55,7 @@ TEST_CASE("script: a limit ends it, whatever it catches, and nothing is written"
 
 TEST_CASE("script: an error that Redis cannot give aborts it, and the transaction around it") {
   for (const std::string fault : {
-           "redis.pcall('SETRANGE', KEYS[1], 2^25, 'x')",
+           "redis.call('SETRANGE', KEYS[1], 2^25, 'x') redis.pcall('GET', KEYS[1])",
            "redis.pcall('GET', ('k'):rep(1e5))",
            "redis.pcall('GET', '\\255\\0torc\\0reserved\\0')",
            "local s = ('x'):rep(2^10):rep(2^14) redis.pcall('ECHO', s, s, s)",

@@ -95,8 +95,7 @@ TEST_CASE("strings: SORT reads a number up to its first NUL, as Redis does") {
 TEST_CASE("strings: no command leaves too large a value") {
   AtomicState state{"1"};
   const std::string large(kValueBytesMax, 'v');
-  CHECK(run({"APPEND", "k", large}, state).starts_with("TOOBIG"));
-  CHECK(run({"SETRANGE", "k", "1", large}, state).starts_with("TOOBIG"));
+  CHECK(run({"SETRANGE", "k", "536870912", "v"}, state).starts_with("ERR string exceeds"));
   CHECK(run({"SET", "k", large + 'v'}, state).starts_with("TOOBIG"));
   CHECK(state.value == "1");
   CHECK(run({"SET", "k", large}, state) == "OK");
@@ -113,14 +112,6 @@ TEST_CASE("strings: a write whose reply has no room changes nothing") {
     CHECK(outcome.steps(1).error() == "TOOBIG the answers have more than 16 MiB together");
     CHECK((state == before));
   }
-}
-
-TEST_CASE("strings: the zeros of SETRANGE are limited for all steps together") {
-  const Words far{"SETRANGE", "k", std::to_string(10 << 20), "x"};
-  AtomicState state;
-  CHECK(sim::apply_to(state, command_from({far, {"DEL", "k"}})).steps(0).error().empty());
-  const pb::AtomicOutcome outcome = sim::apply_to(state, command_from({far, {"DEL", "k"}, far}));
-  CHECK(outcome.steps(2).error().starts_with("TOOBIG"));
 }
 
 TEST_CASE("strings: what counts as a write") {

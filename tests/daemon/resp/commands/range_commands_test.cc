@@ -20,11 +20,11 @@ TEST_CASE("ranges: SETRANGE overwrites, pads with zeros, and keeps the expiry") 
   CHECK(talk.say({"TTL", "k"}) == ":100\r\n");
   CHECK(talk.say({"SETRANGE", "k", "-1", "a"}) == "-ERR offset is out of range\r\n");
   CHECK(talk.say({"SETRANGE", "k", "x", "a"}).starts_with("-ERR value is not an integer"));
-  CHECK(talk.say({"SETRANGE", "k", "16777216", "a"}).starts_with("-TOOBIG value of 16777217"));
+  CHECK(talk.say({"SETRANGE", "k", "536870912", "a"}).starts_with("-ERR string exceeds"));
   CHECK(
       talk.say({"SETRANGE", "k", "9223372036854775807", "ab"}).starts_with("-ERR string exceeds"));
   CHECK(talk.node.store["k"].value == "hall!!");
-  CHECK(talk.say({"SETRANGE", "k", "16777215", "a"}) == ":16777216\r\n");
+  CHECK(talk.say({"SETRANGE", "k", "536870911", "a"}) == ":536870912\r\n");
 }
 
 TEST_CASE("ranges: GETRANGE is a plain read, and counts from either end") {
