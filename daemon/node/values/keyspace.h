@@ -91,8 +91,6 @@ struct Keyspace {
   bool is_listing = false;         // the room has grown to kListingBytesMax
   size_t returned_bytes_max = 0;   // of the command
   size_t withheld_bytes = 0;       // about, of the replies that were not made because of that
-  // A few bytes of a transaction could else fill and delete 16 MiB hundreds of times.
-  size_t zeros_left = kValueBytesMax;
   std::vector<pb::Publication> publications{};
   EventList notified{};
   std::string retry_words{};             // as in pb::AtomicOutcome
