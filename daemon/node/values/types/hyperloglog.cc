@@ -1,5 +1,8 @@
 #include "daemon/node/values/types/hyperloglog.h"
 
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
 #include <algorithm>
 #include <bit>
 #include <cassert>
@@ -212,9 +215,24 @@ bool is_dense(std::string_view counter) {
   return counter[kEncodingAt] == kDense;
 }
 
-std::optional<int64_t> cached_count(std::string_view counter) {
-  const auto count = static_cast<int64_t>(little_endian(counter.substr(kCacheAt, 8)));
-  return count >= 0 ? std::optional(count) : std::nullopt;
+std::optional<int64_t> count(std::string_view counter, uint64_t& work) {
+  const auto cached = static_cast<int64_t>(little_endian(counter.substr(kCacheAt, 8)));
+  if (cached >= 0) return cached;
+  // By a hash of the bytes, so none is ever out of date. The work does not tell what is known.
+  struct Known {
+    XXH128_hash_t hash;
+    int64_t count;
+  };
+  constexpr size_t kKnownMax = 1024;
+  thread_local std::array<Known, kKnownMax> table{};
+  work += kRegisters / 2 + counter.size();
+  const XXH128_hash_t hash = XXH3_128bits(counter.data(), counter.size());
+  Known& known = table[hash.low64 % kKnownMax];
+  if (XXH128_isEqual(known.hash, hash) != 0) return known.count;
+  Registers registers{};
+  if (uint64_t counted = 0; !merge_into(registers, counter, counted)) return std::nullopt;
+  known = {hash, estimate(registers)};
+  return known.count;
 }
 
 void mark_cache_stale(std::string& counter) {

@@ -32,8 +32,9 @@ std::string empty_counter();
 bool is_counter(std::string_view value);
 bool is_dense(std::string_view counter);
 
-// The count that Redis has left in the header, unless it is stale.
-std::optional<int64_t> cached_count(std::string_view counter);
+// The count that Redis has left in the header, unless it is stale; else the estimate, which each
+// thread remembers for the counters that it has seen last. Nullopt: it is corrupt.
+std::optional<int64_t> count(std::string_view counter, uint64_t& work);
 void mark_cache_stale(std::string& counter);
 
 // Raises `registers` to those of the counter.

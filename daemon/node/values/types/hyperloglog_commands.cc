@@ -4,6 +4,7 @@
 
 #include "daemon/node/values/types/commands.h"
 #include "daemon/node/values/types/hyperloglog.h"
+#include "daemon/node/values/types/string_value.h"
 
 namespace torc::node::commands {
 namespace {
@@ -13,15 +14,16 @@ namespace hll = hyperloglog;
 constexpr const char* kNoCounter = "WRONGTYPE Key is not a valid HyperLogLog string value.";
 constexpr const char* kCorruptCounter = "INVALIDOBJ Corrupted HLL object detected";
 
-// Empty if there is none.
-std::string_view counter_at(Call& call, size_t i) {
-  const std::string_view value = call.value(i, ValueType::kString);
+// The counter of the key in this word, whose string it is; empty if there is none.
+std::string_view counter_in(Call& call, size_t i, StringValue& string) {
+  const std::string_view value = string.size() <= kValueBytesMax ? string.view(string.all()) : "";
   if (call.exists(i) && !hll::is_counter(value)) call.fail(kNoCounter);
   return call.failed() ? std::string_view() : value;
 }
 
 std::string counter_to_change(Call& call) {
-  const std::string_view counter = counter_at(call, 1);
+  StringValue string(call, 1);
+  const std::string_view counter = counter_in(call, 1, string);
   return counter.empty() ? hll::empty_counter() : std::string(counter);
 }
 
@@ -40,7 +42,8 @@ struct CounterUnion {
     CounterUnion all;
     uint64_t work = hll::kRegisters / 2;  // for the pass over the result
     for (size_t i = 1; i < call.size() && !call.failed(); ++i) {
-      const std::string_view counter = counter_at(call, i);
+      StringValue string(call, i);
+      const std::string_view counter = counter_in(call, i, string);
       if (counter.empty()) continue;
       all.has_dense |= hll::is_dense(counter);
       if (!hll::merge_into(all.registers, counter, work)) call.fail(kCorruptCounter);
@@ -75,10 +78,12 @@ void pfadd(Call& call) {
 
 // Unlike Redis it leaves no count in the header: that would make a write of each read.
 void pfcount(Call& call) {
-  if (const std::string_view counter = counter_at(call, 1); call.size() == 2 && !counter.empty()) {
-    if (const auto count = hll::cached_count(counter)) return call.reply.integer(*count);
-  }
-  call.reply.integer(hll::estimate(CounterUnion::of(call).registers));
+  if (call.size() > 2) return call.reply.integer(hll::estimate(CounterUnion::of(call).registers));
+  StringValue string(call, 1);
+  const std::string_view counter = counter_in(call, 1, string);
+  const std::optional<int64_t> count =
+      counter.empty() ? 0 : hll::count(counter, call.keyspace.work);
+  count ? call.reply.integer(*count) : call.fail(kCorruptCounter);
 }
 
 void pfmerge(Call& call) {
