@@ -12,6 +12,7 @@ namespace {
 
 // Outlasts the tries of a rename, and ends a receipt that could not be deleted.
 constexpr std::string_view kReceiptSeconds = "3600";
+constexpr std::string_view kReceipt = "renamed";  // a staged string is longer
 
 // One try. No element is sent twice within it, since a second RPUSH would add it again.
 class Stager {
@@ -74,9 +75,15 @@ class Stager {
   // this true until EXEC, also if an earlier try is still running.
   Ended rename_with_retries(End success) {
     for (int tries = 1;; ++tries) {
-      const auto seen = send({WordViews{"WATCH", staging_key_}, WordViews{"TYPE", staging_key_}});
-      const std::string_view type = seen ? text_of(*seen->back()) : "";
-      if (type == "string") return unless_expired(success);
+      const bool is_string = key_.type == storage::ValueType::kPagedString;
+      std::vector<WordViews> questions = {WordViews{"WATCH", staging_key_},
+                                          WordViews{"TYPE", staging_key_}};
+      if (is_string) questions.push_back({"STRLEN", staging_key_});
+      const auto seen = send(questions);
+      const std::string_view type = seen ? text_of(*(*seen)[1]) : "";
+      if (type == "string" &&
+          (!is_string || std::cmp_equal(seen->back()->integer, kReceipt.size())))
+        return unless_expired(success);
       if (type == "none") return fail_for_now("its staging key was deleted");
       Ended ended = seen ? rename(success) : std::unexpected(seen.error());
       may_pass_ &= tries < kTriesMax;
@@ -95,7 +102,7 @@ class Stager {
       commands.push_back({"PEXPIREAT", staging_key_, at});
     }
     commands.push_back({overwrites_ ? "RENAME" : "RENAMENX", staging_key_, key_.key});
-    commands.push_back({"SET", staging_key_, "renamed", "NX", "EX", kReceiptSeconds});
+    commands.push_back({"SET", staging_key_, kReceipt, "NX", "EX", kReceiptSeconds});
     commands.push_back({"EXEC"});
     client_.wait_up_to(seconds_to_rename(staged_bytes_));
     const auto replies = checked(client_.run_here(commands));

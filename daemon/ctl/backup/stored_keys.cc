@@ -6,6 +6,7 @@
 #include "storage/causal.h"
 #include "storage/collection.h"
 #include "storage/field_lifetimes.h"
+#include "storage/paged_string.h"
 
 namespace torc::ctl {
 
@@ -39,10 +40,18 @@ StoredKeys::Outcome StoredKeys::visit(std::string_view key, const storage::Recor
   const auto by_clocks = [this](uint64_t ms) {
     return ms == 0 ? 0 : ms - std::min(ms - 1, lead_ms_);
   };
+  // A short string in pages takes one command, as any other.
+  std::optional<std::string> flat;
+  if (record.type == storage::ValueType::kPagedString) {
+    constexpr size_t kShortBytesMax = 1 << 20;
+    StoredPages pages(stores_, partition);
+    flat = storage::paged_string::flat_of(key, record.value, pages, kShortBytesMax);
+  }
+  const storage::ValueType type = flat ? storage::ValueType::kString : record.type;
   return visitor_({.key = storage::plain_name(key),
-                   .values = {std::string(record.value)},
+                   .values = {flat ? *std::move(flat) : std::string(record.value)},
                    .expires_at_ms = by_clocks(storage::key_expiry_of(record)),
-                   .type = record.type,
+                   .type = type,
                    .partition = partition,
                    .stores = stores_,
                    .database = storage::database_of(key),

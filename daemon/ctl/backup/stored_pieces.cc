@@ -10,10 +10,13 @@
 #include "daemon/ctl/transfer/stream_builder.h"
 
 #include "storage/field_lifetimes.h"
+#include "storage/paged_string.h"
 #include "storage/stream.h"
 
 namespace torc::ctl {
 namespace {
+
+namespace paged_string = storage::paged_string;
 
 class StoredStream final : public VisitedStream {
  public:
@@ -35,6 +38,7 @@ Outcome give_stored(const BackupKey& key, const KeySink& sink) {
   if (key.expires_at_ms != 0) at_ms = static_cast<long long>(key.expires_at_ms);
   KeyPiece head{.key = std::string(key.key), .type = std::string(key.type_name())};
   head.database = key.database;
+  head.is_in_parts = key.type == storage::ValueType::kPagedString;
   if (is_staging_key(head.key)) return PieceCutter(std::move(head), sink).abandon(kIsStagingKey);
   if (!head.is_compound()) return give_key(std::move(head), key.values, at_ms, sink);
 
@@ -57,8 +61,22 @@ Outcome give_stored(const BackupKey& key, const KeySink& sink) {
   };
   StoredStream stream(key.key, cutter, end_batch);
   const std::string stored = key.stored_key();
+  const auto give_chunks = [&](std::span<const paged_string::Extent> chunks) {
+    Outcome added;
+    for (const auto& [offset, bytes] : chunks)
+      added = added ? cutter.add_bytes(offset, bytes) : added;
+    return end_batch(std::move(added));
+  };
+  const auto walk_string = [&]() -> Status {
+    const std::optional<size_t> size = paged_string::size_of(stored, key.values.front(), pages);
+    Status status = paged_string::walk(stored, key.values.front(), pages, give_chunks);
+    if (!status.ok()) return status;
+    return size ? end_batch(cutter.end_string(*size))
+                : Status(StatusCode::kCorruption, storage::tree::kDamagedWords);
+  };
   const Status walked =
-      key.type == storage::ValueType::kStream
+      key.type == storage::ValueType::kPagedString ? walk_string()
+      : key.type == storage::ValueType::kStream
           ? storage::walk_stream(stored, key.values.front(), pages, stream)
       : storage::tree::lifetimes_in(key.values.front()).count != 0
           ? storage::walk_fields(stored, key.values.front(), pages, give_fields)

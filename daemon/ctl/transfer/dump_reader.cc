@@ -18,7 +18,7 @@ bool is_named(const InputCommand& command, std::string_view name) {
   return !command.words.empty() && input::lower_case(command.words.front()) == name;
 }
 
-// Empty if the command adds to no collection or stream, or is null.
+// Empty if the command adds to no compound key, or is null.
 std::string_view type_added_by(const InputCommand* command) {
   if (command == nullptr || command->words.size() < 2 ||
       command->words.size() <= key_position(command->words)) {
@@ -28,6 +28,7 @@ std::string_view type_added_by(const InputCommand* command) {
   if (name == "xadd" || name == "xtrim" || name == "xsetid" || name == "xgroup" || name == "xclaim")
     return "stream";
   if (name == "hsetex") return "hash";
+  if (name == "setrange") return "string";
   for (const CollectionType& type : kCollectionTypes) {
     if (name == input::lower_case(type.add_command)) return type.name;
   }
@@ -62,6 +63,19 @@ std::string flaw_of_add(const InputCommand& command, const CollectionType& type)
   }
   if (words.size() > 2 && (words.size() - 2) % type.words_per_entry == 0) return {};
   return "wrong number of arguments for " + std::string(type.add_command);
+}
+
+// An error inside EXEC would not undo the DEL before it, and no bytes would leave no key.
+std::string flaw_of_part(const Words& words) {
+  constexpr size_t kBytesMax = 512 << 20;  // as in Redis
+  if (words.size() != 4 || words[3].empty())
+    return "SETRANGE is taken with a key, an offset and some bytes";
+  const auto offset = input::to_number<size_t>(words[2]);
+  if (!offset || std::to_string(*offset) != words[2])
+    return quoted_word(words[2]) + " is no offset";
+  if (*offset > kBytesMax || *offset + words[3].size() > kBytesMax)
+    return "a string has at most 512 MiB";
+  return {};
 }
 
 std::expected<long long, std::string> time_of_pexpireat(const InputCommand& command) {
@@ -151,6 +165,7 @@ class DumpReader {
                         .key = key,
                         .type = std::string(type),
                         .replaces = replaces,
+                        .is_in_parts = type == "string",
                         .line = line},
                        sink_);
     std::string flaw;
@@ -183,6 +198,7 @@ class DumpReader {
     const CollectionType* const collection = collection_type_named(type);
     if (flaw.empty())
       flaw = collection != nullptr ? flaw_of_add(command, *collection) : command.flaw;
+    if (flaw.empty() && type == "string") flaw = flaw_of_part(command.words);
     if (!flaw.empty()) return {};
     if (collection == nullptr) return cutter.add_command(std::move(command.words));
     return cutter.add_elements(std::span(command.words).subspan(2));

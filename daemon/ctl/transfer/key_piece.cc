@@ -29,6 +29,14 @@ size_t bytes_of_words(std::span<const std::string> words) {
   return bytes;
 }
 
+bool needs_parts(std::string_view string) {
+  if (string.size() <= kPieceBytesMax) return false;
+  constexpr size_t kSparseBytesPerByte = 256;  // so its commands have far fewer bytes than it
+  const auto zeros = static_cast<size_t>(std::ranges::count(string, '\0'));
+  return string.size() > kDaemonValueBytesMax ||
+         string.size() - zeros < string.size() / kSparseBytesPerByte;
+}
+
 }  // namespace
 
 std::string staging_key_of(std::string_view key) {
@@ -105,6 +113,36 @@ Outcome PieceCutter::add_command(Words command) {
   return {};
 }
 
+Outcome PieceCutter::add_bytes(size_t offset, std::string_view bytes) {
+  constexpr size_t kPartBytesMax = kPieceBytesMax / 4 - 1024;  // four make a piece
+  constexpr size_t kZerosMax = 256;  // in a row; more are worth another command
+  for (size_t at = 0; (at = bytes.find_first_not_of('\0', at)) != bytes.npos;) {
+    const size_t within = offset + at - part_offset_;
+    if (part_.empty() || within > part_.size() + kZerosMax || within >= kPartBytesMax) {
+      if (Outcome ended = end_part(); !ended) return ended;
+      part_offset_ = offset + at;
+    }
+    part_.resize(offset + at - part_offset_);
+    const std::string_view fitting = bytes.substr(at, kPartBytesMax - part_.size());
+    const std::string_view run = fitting.substr(0, fitting.find('\0'));
+    part_.append(run);
+    at += run.size();
+  }
+  return {};
+}
+
+Outcome PieceCutter::end_part() {
+  if (part_.empty()) return {};
+  return add_command(
+      {"SETRANGE", head_.key, std::to_string(part_offset_), std::exchange(part_, {})});
+}
+
+Outcome PieceCutter::end_string(size_t size) {
+  const bool ends_with_zeros = part_offset_ + part_.size() < size;
+  if (Outcome ended = end_part(); !ended || !ends_with_zeros) return ended;
+  return add_command({"SETRANGE", head_.key, std::to_string(size - 1), std::string(1, '\0')});
+}
+
 Outcome PieceCutter::make_room(size_t bytes) {
   const bool fits = bytes_ == 0 || bytes_ + bytes <= kPieceBytesMax;
   bytes_ = fits ? bytes_ + bytes : bytes;
@@ -132,10 +170,13 @@ Outcome PieceCutter::abandon(std::string flaw) {
 Outcome give_key(KeyPiece head, Words elements, std::optional<long long> expires_at_ms,
                  const KeySink& sink, std::span<const uint64_t> expiries) {
   assert(!elements.empty());
+  const bool is_in_parts = head.is_in_parts = head.type == "string" && needs_parts(elements[0]);
   if (head.is_compound()) {
     PieceCutter cutter(std::move(head), sink);
-    if (Outcome added = cutter.add_elements(elements, expiries); !added) return added;
-    return cutter.finish(expires_at_ms);
+    Outcome added =
+        is_in_parts ? cutter.add_bytes(0, elements[0]) : cutter.add_elements(elements, expiries);
+    if (added && is_in_parts) added = cutter.end_string(elements[0].size());
+    return added ? cutter.finish(expires_at_ms) : added;
   }
   Words& command =
       head.commands.emplace_back(Words{head.type == "causal" ? "TORC.SETV" : "SET", head.key});

@@ -22,6 +22,8 @@ using WordViews = std::vector<std::string_view>;
 
 // A piece is larger only if a single element is.
 constexpr size_t kPieceBytesMax = 1 << 20;
+// What a daemon takes as one word.
+constexpr size_t kDaemonValueBytesMax = 16 << 20;
 // Of small keys. Each batch costs a daemon two rounds and a sync, however few keys it has.
 constexpr size_t kKeysWrittenAtOnce = 4096;
 // A key of several pieces is built under its staging key, and renamed when it is whole. That is its
@@ -66,7 +68,8 @@ struct KeyPiece {
   // As TYPE answers, or "script" or "library". A piece of the type "none" deletes its key.
   std::string type{};
   std::vector<Words> commands{};
-  bool replaces = true;  // false: its elements are added to the key that is there
+  bool replaces = true;      // false: its elements are added to the key that is there
+  bool is_in_parts = false;  // a string that is made by SETRANGE, not by SET
   bool is_first = true;
   bool is_last = true;
   uint64_t line = 0;  // where the key begins in a dump
@@ -77,8 +80,10 @@ struct KeyPiece {
   bool is_abandoned = false;                 // the earlier pieces do not count
   std::string flaw{};                        // why the key cannot be copied; it is abandoned, too
 
-  // A collection or a stream, which takes several commands.
-  bool is_compound() const { return type == "stream" || collection_type_named(type) != nullptr; }
+  // It takes several commands.
+  bool is_compound() const {
+    return is_in_parts || type == "stream" || collection_type_named(type) != nullptr;
+  }
   bool is_code() const { return type == "script" || type == "library"; }
   size_t bytes() const;
   std::string staging_key() const { return staging_key_of(key); }
@@ -89,7 +94,7 @@ struct KeyPiece {
 
 using KeySink = std::function<Outcome(KeyPiece)>;
 
-// Cuts one collection or stream into pieces. It ends with finish() or abandon().
+// Cuts one compound key into pieces. It ends with finish() or abandon().
 class PieceCutter {
  public:
   // `head` has the database, key and type. The sink must outlive the cutter.
@@ -99,8 +104,12 @@ class PieceCutter {
   // Takes the arguments of the type's add_command out of `elements`. REQUIRES: whole entries.
   // Those of a hash may each have an expiry, in ms since the Unix epoch; 0: never.
   Outcome add_elements(std::span<std::string> elements, std::span<const uint64_t> expiries = {});
-  // Of a stream.
+  // Of a stream, or of a string in parts.
   Outcome add_command(Words command);
+  // The bytes of a string in order, with or without its zeros, and then its size. Equal strings
+  // give equal commands, however they are cut here.
+  Outcome add_bytes(size_t offset, std::string_view bytes);
+  Outcome end_string(size_t size);
 
   // For a key of which only the stem of its staging key was known so far.
   void complete_name(std::string key) { piece_.key = std::move(key); }
@@ -109,17 +118,20 @@ class PieceCutter {
 
  private:
   Outcome make_room(size_t bytes);
+  Outcome end_part();
 
   const KeyPiece head_;
   KeyPiece piece_;
   size_t bytes_ = 0;  // of `piece_`
   bool has_lasting_element_ = false;
+  size_t part_offset_ = 0;  // of a string: the bytes of its next SETRANGE
+  std::string part_;
   const KeySink& sink_;
 };
 
 // Gives a key that is in memory to the sink. `elements` are its values, or with `expiries` as for
 // add_elements(). REQUIRES: `head` has the type "string", "causal" or that of a collection, and
-// there are elements.
+// there are elements. A string comes in parts if it is too large for SET, or large and sparse.
 Outcome give_key(KeyPiece head, Words elements, std::optional<long long> expires_at_ms,
                  const KeySink& sink, std::span<const uint64_t> expiries = {});
 KeyPiece script_piece(std::string_view script);

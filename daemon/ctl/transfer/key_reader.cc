@@ -20,6 +20,9 @@ constexpr int kReadsMax = 100;
 constexpr int kPagedReadsMax = 3;
 // The keys of a group are in memory together. A larger collection is read in pages.
 constexpr size_t kGroupBytesMax = 8 << 20;
+// Of the memory of a string, which is up to twice its length. One that SET can take is read whole,
+// so that it comes in the same commands from any server.
+constexpr size_t kWholeStringBytesMax = 3 * kDaemonValueBytesMax;
 // Where the server has not told a size.
 constexpr size_t kAssumedKeyBytes = kGroupBytesMax / 16;
 constexpr const char* kNotUnderstood = "an answer is not understood";
@@ -61,7 +64,8 @@ void fail_key(KeyContent& content, std::string_view why) {
 void take_error(std::string_view error, KeyContent& content) {
   if (error.starts_with("WRONGTYPE")) {
     content.state = KeyState::kOtherType;
-  } else if (error.starts_with("TOOBIG") && collection_type_named(content.type) != nullptr) {
+  } else if (error.starts_with("TOOBIG") &&
+             (content.type == "string" || collection_type_named(content.type) != nullptr)) {
     content.state = KeyState::kPaged;
   } else {
     fail_key(content, error);
@@ -122,7 +126,8 @@ void take_type(const redisReply& reply, bool strings_only, KeyContent& content) 
     content.state = KeyState::kGone;
   } else if (strings_only && type != "string") {
     content.state = KeyState::kOtherType;
-  } else if (type == "stream" || (is_collection && content.bytes > kGroupBytesMax)) {
+  } else if (type == "stream" || (is_collection && content.bytes > kGroupBytesMax) ||
+             (type == "string" && content.bytes > kWholeStringBytesMax)) {
     content.state = KeyState::kPaged;
   } else if (type != "string" && type != "causal" && !is_collection) {
     fail_key(content, "torc cannot store the type " + type);
@@ -276,10 +281,13 @@ Outcome KeyReader::give(KeyContent& content, const KeySink& sink) {
 Outcome KeyReader::give_paged(KeyContent& content, const KeySink& sink) {
   const std::string key(content.key);
   for (int tries = 0; tries < kPagedReadsMax; ++tries) {
-    PieceCutter cutter(head_of(content), sink);
-    const auto end = content.type == "stream" ? read_stream(dialect_, key, cutter)
-                     : content.type == "list" ? read_list(content, cutter)
-                                              : read_pages(content, cutter);
+    KeyPiece head = head_of(content);
+    head.is_in_parts = content.type == "string";
+    PieceCutter cutter(std::move(head), sink);
+    const auto end = content.type == "stream"   ? read_stream(dialect_, key, cutter)
+                     : content.type == "string" ? read_string(key, cutter)
+                     : content.type == "list"   ? read_list(content, cutter)
+                                                : read_pages(content, cutter);
     if (!end) return std::unexpected(end.error());
     if (end->error.empty() && !end->has_changed && end->expires_at_ms != kNoKey) {
       const auto at_ms = expiry_of(end->expires_at_ms);
@@ -299,6 +307,37 @@ Outcome KeyReader::give_paged(KeyContent& content, const KeySink& sink) {
   }
   fail_key(content, kKeepsChanging);
   return {};
+}
+
+// Up to the length that it has at first. BITPOS passes its zeros.
+std::expected<PagesEnd, std::string> KeyReader::read_string(std::string_view key,
+                                                            PieceCutter& cutter) {
+  std::optional<size_t> size;
+  for (size_t at = 0;;) {
+    const std::string first = std::to_string(at);
+    const std::string last = std::to_string(at + kPieceBytesMax - 1);
+    const std::string behind = std::to_string(at + kPieceBytesMax);
+    const auto replies =
+        dialect_.ask({WordViews{"STRLEN", key}, WordViews{"GETRANGE", key, first, last},
+                      WordViews{"BITPOS", key, "1", behind}, WordViews{"PEXPIRETIME", key}});
+    if (!replies) return std::unexpected(replies.error());
+    for (const Reply& reply : *replies) {
+      if (reply->type == REDIS_REPLY_ERROR) return PagesEnd{.error = std::string(text_of(*reply))};
+    }
+    const auto length = static_cast<size_t>((*replies)[0]->integer);
+    size = size.value_or(length);
+    const std::string_view bytes = text_of(*(*replies)[1]).substr(0, *size - at);
+    const long long next_bit = (*replies)[2]->integer;
+    PagesEnd end{.expires_at_ms = replies->back()->integer,
+                 .has_changed = length == 0 || length < *size ||
+                                bytes.size() < std::min(kPieceBytesMax, *size - at)};
+    if (end.has_changed) return end;
+    Outcome done = cutter.add_bytes(at, bytes);
+    at = next_bit < 0 ? *size : std::max(static_cast<size_t>(next_bit) / 8, at + kPieceBytesMax);
+    if (done && at >= *size) done = cutter.end_string(*size);
+    if (!done) return std::unexpected(done.error());
+    if (at >= *size) return end;
+  }
 }
 
 // A write may shift the elements between two pages. WATCH tells of it; for a user who may not

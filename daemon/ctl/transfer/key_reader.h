@@ -74,6 +74,7 @@ class KeyReader {
   Outcome give(KeyContent& content, const KeySink& sink);
   // Leaves it paged if the sink has got it, and else gone or failed.
   Outcome give_paged(KeyContent& content, const KeySink& sink);
+  std::expected<PagesEnd, std::string> read_string(std::string_view key, PieceCutter& cutter);
   std::expected<PagesEnd, std::string> read_list(KeyContent& content, PieceCutter& cutter);
   std::expected<PagesEnd, std::string> read_pages(KeyContent& content, PieceCutter& cutter);
   Outcome take_lead_from_fields(KeyContent& content);

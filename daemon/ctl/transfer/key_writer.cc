@@ -12,7 +12,6 @@ namespace torc::ctl {
 namespace {
 
 constexpr int kRenamesMax = 4;  // of one key
-constexpr size_t kDaemonValueBytesMax = 16 << 20;
 // At a longer command a daemon closes the connection, and so gives no answer that can be skipped.
 constexpr size_t kDaemonCommandBytesMax = 64 << 20;
 
@@ -177,7 +176,7 @@ Outcome KeyWriter::add_lead(std::vector<Write>& group) {
     KeyPiece& piece = write.piece;
     if (!write.error.empty()) continue;
     if (Outcome led = piece.add_lead_to_fields(lead); !led) return led;
-    if (piece.type == "string") {
+    if (piece.type == "string" && !piece.is_in_parts) {
       if (Outcome led = add_lead_to_set(piece.commands.front(), lead); !led) return led;
     } else if (piece.expires_at_ms && *piece.expires_at_ms > 0) {
       const auto at_ms = lead.added_to(*piece.expires_at_ms);

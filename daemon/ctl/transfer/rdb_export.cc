@@ -46,9 +46,15 @@ Outcome RdbExport::add(const KeyPiece& piece) {
 
 void RdbExport::add_elements(rdb::ValueType type, const Words& command) {
   using enum rdb::ValueType;
+  if (command.front() == "SETRANGE") {  // in the order of their offsets
+    value_.elements.resize(input::to_number<size_t>(command[2]).value_or(0));
+    value_.elements.append(command[3]);
+    return;
+  }
   if (type == kString) {
     if (command.size() > 3) value_.expires_at_ms = input::to_number<long long>(command.back());
-    return rdb::append_string(value_.elements, command[2]);
+    value_.elements = command[2];
+    return;
   }
   const size_t stride = type == kHash || type == kSortedSet ? 2 : 1;
   const bool is_timed = command.front() == kTimedFieldCommand;
@@ -123,6 +129,7 @@ Outcome RdbExport::write_key(const KeyPiece& last, rdb::ValueType type) {
   }
   rdb::append_string(head, last.key);
   if (is_counted) rdb::append_length(head, value_.count);
+  if (type == rdb::ValueType::kString) rdb::append_length(head, value_.elements.size());
   if (type == rdb::ValueType::kStream &&
       value_.stream.append_to(value_.elements) == rdb::kFirstValkeyVersion) {
     needs_valkey_ = true;
