@@ -7,6 +7,7 @@
 //   @k   a random number below KEYS, another one for each @k of a batch (14 digits)
 //   @s   the same number as the last @k
 //   @r   any random number (14 digits)
+//   @o   a random number below KEYS, with as many digits as the highest one, for an offset
 //   @d   a random digit
 //   @c   the number of the connection (14 digits)
 //
@@ -78,8 +79,16 @@ static double now(void) {
   return (double)time.tv_sec + (double)time.tv_nsec / 1e9;
 }
 
-static int digits_of(char kind) {
+static int digits_of(const struct Batch* batch, char kind) {
+  if (kind == 'o') return snprintf(NULL, 0, "%ld", batch->keys - 1);
   return kind == 'd' ? 1 : kDigits;
+}
+
+// Redis takes no number that begins with a zero.
+static long lowest_offset(const struct Batch* batch) {
+  long lowest = 1;
+  while (10 * lowest < batch->keys) lowest *= 10;
+  return lowest == 1 ? 0 : lowest;
 }
 
 static void encode_word(struct Batch* batch, struct Step* step, FILE* out, const char* word) {
@@ -90,15 +99,15 @@ static void encode_word(struct Batch* batch, struct Step* step, FILE* out, const
     step->quote_at = (size_t)ftell(out);
     return;
   }
-  if (size < 2 || word[size - 2] != '@' || strchr("ksrdc", word[size - 1]) == NULL) {
+  if (size < 2 || word[size - 2] != '@' || strchr("ksrodc", word[size - 1]) == NULL) {
     fprintf(out, "$%d\r\n%s\r\n", size, word);
     return;
   }
   if (batch->slot_count == kSlotsMax) fail("too many numbers in a batch");
   const char kind = word[size - 1];
-  fprintf(out, "$%d\r\n%.*s", size - 2 + digits_of(kind), size - 2, word);
+  fprintf(out, "$%d\r\n%.*s", size - 2 + digits_of(batch, kind), size - 2, word);
   batch->slots[batch->slot_count++] = (struct Slot){kind, (size_t)ftell(out)};
-  fprintf(out, "%0*d\r\n", digits_of(kind), 0);
+  fprintf(out, "%0*d\r\n", digits_of(batch, kind), 0);
 }
 
 // Once; each sending only replaces the numbers.
@@ -186,7 +195,9 @@ static void send_batch(struct Batch* batch, struct Client* client) {
     }
     long number = slot.kind == 'k' || slot.kind == 's' ? key : draw();
     if (slot.kind == 'c') number = client->number;
-    for (int digit = digits_of(slot.kind); digit-- > 0; number /= 10)
+    if (slot.kind == 'o')
+      number = lowest_offset(batch) + number % (batch->keys - lowest_offset(batch));
+    for (int digit = digits_of(batch, slot.kind); digit-- > 0; number /= 10)
       client->text[slot.offset + (size_t)digit] = (char)('0' + number % 10);
   }
   client->next_step = 0;

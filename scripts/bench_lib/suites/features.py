@@ -1,6 +1,6 @@
 """What no other suite times: publish/subscribe, HyperLogLog, bit fields, causal keys, whole collections and more.
 
-Small requests come from 50 connections; those on a whole large collection, or a large bitmap, from one, which sends Valkey WAIT 1
+Small requests come from 50 connections; those on a whole large collection from one, which sends Valkey WAIT 1
 in place of WAITAOF. Valkey has no causal keys, and gets SET and GET in their place. Large messages have five publishers: of 50,
 Valkey takes more than it delivers, until it disconnects the subscribers.
 """
@@ -79,9 +79,7 @@ def rows(options: Options) -> Rows:
     dense = Fill(large, "e:@k", into="PFADD dense")
     yield row("PFADD in small HyperLogLogs", "PFADD sparse:@k e:@r SYNC")
     yield row("PFADD in one large HyperLogLog", "PFADD dense e:@r SYNC", dense)
-    yield row("PFCOUNT of it", "PFCOUNT dense", dense)
     yield row("BITFIELD INCRBY in small bitmaps", "BITFIELD bits:@k INCRBY u8 #@d 1 SYNC")
-    yield row("BITFIELD INCRBY in a bitmap of 1 MB", "BITFIELD bitmap INCRBY u8 #100000@d 1 SYNC", connections=1)
     yield row("TORC.SETV of a new causal key", f"TORC.SETV new:@k {VALUE}", keys=NEW_KEYS, in_valkey=f"SET new:@k {VALUE} SYNC")
     yield row("TORC.GETV of a causal key", "TORC.GETV causal:@k", causal_keys, in_valkey="GET causal:@k")
     yield row("TORC.GETV, and TORC.SETV with that causal context", f"TORC.GETV causal:@k ;; TORC.SETV causal:@s {VALUE} CONTEXT @1",
