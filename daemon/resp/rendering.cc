@@ -62,7 +62,8 @@ bool existed(const node::Reply& reply) {
 
 void render_step(Rendering rendering, pb::StepOutcome& step, ReplyWriter& writer) {
   if (!step.error().empty()) return writer.error(step.error());
-  if (rendering == Rendering::kKept) return writer.simple("OK");
+  if (rendering == Rendering::kKept)
+    return writer.simple(step.value().empty() ? "OK" : step.value());
   writer.raw_from(*step.mutable_value());
 }
 
@@ -91,8 +92,9 @@ void render(Rendering rendering, node::Reply& reply, ReplyWriter writer) {
     case Rendering::kOk:
       return writer.simple("OK");
     case Rendering::kKept: {
-      const std::string& names = as<node::PutReply>(reply).kept_by;
-      return writer.simple(names.empty() ? "OK" : "KEPT BY " + names);
+      const auto& put = as<node::PutReply>(reply);
+      if (put.obstacle != nullptr) return writer.simple(put.obstacle);
+      return writer.simple(put.kept_by.empty() ? "OK" : "KEPT BY " + put.kept_by);
     }
     case Rendering::kExisted:
       return writer.integer(existed(reply) ? 1 : 0);

@@ -39,6 +39,35 @@ TEST_CASE("backdated: a value that is older than the stored one changes nothing,
   CHECK(story.read(2, "absent") == "later");
 }
 
+TEST_CASE("backdated: with NX it tells what is in its way, which its own first try is not") {
+  Story story;
+  story.form();
+  CHECK(story.set(0, "old", "client's") == "OK");
+  story.run_for(seconds(20));
+  CHECK(story.set(0, "new", "client's") == "OK");
+  CHECK(story.set(0, "deleted", "client's") == "OK");
+  CHECK(heard_of(story.call(0, call_request({"DEL", "deleted"}))) == "1");
+  const int64_t at_ms = wall_ms(story) - 10'000;
+  const auto restore = [&](const std::string& key, int64_t later_ms = 0) {
+    node::PutRequest put;
+    put.key = key;
+    put.value = "restored";
+    put.written_at_ms = at_ms + later_ms;
+    put.is_nx = true;
+    const char* const obstacle = std::get<node::PutReply>(story.call(1, put).value()).obstacle;
+    return std::string(obstacle != nullptr ? obstacle : "OK");
+  };
+  CHECK(restore("old") == "EXISTS");
+  CHECK(restore("new") == "EXISTS");
+  CHECK(restore("deleted") == "DELETED");
+  CHECK(story.read(2, "old") == "client's");
+  CHECK(story.read(2, "deleted") == story.read(2, "never written"));
+  CHECK(restore("absent") == "OK");
+  CHECK(restore("absent") == "OK");
+  CHECK(restore("absent", 1) == "EXISTS");
+  CHECK(story.read(2, "absent") == "restored");
+}
+
 TEST_CASE("backdated: a write just after a pause of all members is newer than the pause") {
   Story story;
   story.form();

@@ -109,6 +109,7 @@ struct PutRequest {
   std::optional<storage::Version> kept_under{};
   uint64_t kept_flush = UINT64_MAX;  // of its record then: a later one has deleted it
   uint32_t commands = 1;             // as in GetRequest
+  bool is_nx = false;                // with written_at_ms: an older value stays, too
   Chain chain{};
 
   bool only_sets() const { return !tombstone && !written_at_ms && !kept_under; }
@@ -548,8 +549,9 @@ struct CausalReply {
 struct PutReply {
   // A quorum read would have found a value before; of a causal write: it replaced a value.
   bool existed = false;
-  storage::Version version{};  // of its record, which later writes can share
-  std::string kept_by{};       // at level sloppy: the members that keep it for owners, by name
+  storage::Version version{};      // of its record, which later writes can share
+  std::string kept_by{};           // at level sloppy: the members that keep it for owners, by name
+  const char* obstacle = nullptr;  // with is_nx, if it has written nothing: EXISTS or DELETED
 };
 
 struct AtomicReply {

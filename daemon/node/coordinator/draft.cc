@@ -33,6 +33,12 @@ Outcome wrong_type(bool is_causal) {
   return {ErrorReply{ErrorReply::kWrongType, wrong_type_text(is_causal)}};
 }
 
+// Of a backdated write with NX. A write of its very time is its own first try.
+const char* obstacle_of(bool exists, uint64_t last_made, uint64_t made) {
+  if (last_made == made) return nullptr;
+  return exists ? "EXISTS" : last_made > made ? "DELETED" : nullptr;
+}
+
 }  // namespace
 
 ErrorReply too_many_pages() {
@@ -431,6 +437,8 @@ Outcome Draft::put(const PutRequest& request) {
     }
   } else if (request.written_at_ms) {
     made = std::min(made, storage::Hlc::from_ms(*request.written_at_ms + 1) - 1);
+    if (request.is_nx) reply.obstacle = obstacle_of(reply.existed, log_.made, made);
+    if (reply.obstacle != nullptr) return {reply};
   }
   if ((request.kept_under || request.written_at_ms) && log_.made >= made) return {reply};
   if (request.expires_in_ms > 0 && !run_.begin_ms) run_.need = Run::Need::kTime;
@@ -528,6 +536,12 @@ Outcome Draft::apply_steps(const pb::AtomicCommand& command) {
   if (command.is_watched()) end_fields();
   if (command.is_watched() && !is_as_watched(command)) {
     reply.outcome.set_is_changed(true);
+    return {std::move(reply)};
+  }
+  if (const char* const obstacle = command.is_nx() ? obstacle_of(is_causal_ || !record_.tombstone,
+                                                                 log_.made, command.kept_hlc())
+                                                   : nullptr) {
+    reply.outcome.add_steps()->set_value(obstacle);
     return {std::move(reply)};
   }
   if (command.kept_hlc() != 0 && log_.made >= command.kept_hlc()) {

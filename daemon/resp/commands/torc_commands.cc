@@ -47,7 +47,10 @@ void queue_get(std::string_view key, bool with_expiry, Connection& connection, A
 void request_typed_set(node::PutRequest put, node::ValueType type, Action& action) {
   action.step = {.value_bytes = put.value.size(), .replaces = true};
   node::AtomicRequest atomic{.key = std::move(put.key), .command = {}, .level = put.level};
-  atomic.command.set_kept_hlc(storage::Hlc::from_ms(put.written_at_ms.value_or(0)));
+  // The end of that millisecond, as for a string. No other write has it.
+  if (put.written_at_ms)
+    atomic.command.set_kept_hlc(storage::Hlc::from_ms(*put.written_at_ms + 1) - 1);
+  atomic.command.set_is_nx(put.is_nx);
   pb::AtomicStep& step = *atomic.command.add_steps();
   step.set_kind(pb::AtomicStep::RESTORE);
   step.set_key(atomic.key);
@@ -159,12 +162,17 @@ void get_at(const Arguments& arguments, Connection& connection, Action& action) 
               connection, action);
 }
 
-// [LEVEL l] [PXAT ms] [AT ms] [TYPE t]
+// [LEVEL l] [PXAT ms] [AT ms [NX]] [TYPE t]
 void set_at(const Arguments& arguments, Connection& connection, Action& action) {
   node::ValueType type = node::ValueType::kString;
   node::PutRequest put;
   put.level = connection.write_level;
   for (size_t i = 3; i < arguments.size(); i += 2) {
+    if (put.written_at_ms && equals_word(arguments[i], "NX")) {
+      put.is_nx = true;
+      --i;  // it has no value
+      continue;
+    }
     if (i + 1 < arguments.size() && equals_word(arguments[i], "TYPE")) {
       const auto named = storage::type_named(lower_case(arguments[i + 1]));
       constexpr size_t kElementsMax = 1 << 20;  // as many as the words of a command
@@ -181,8 +189,8 @@ void set_at(const Arguments& arguments, Connection& connection, Action& action) 
     const bool is_expiry = equals_word(arguments[i], "PXAT");
     if (i + 1 == arguments.size() ||
         (!is_expiry && !equals_word(arguments[i], "AT") && !equals_word(arguments[i], "LEVEL"))) {
-      return answer_error("ERR syntax error: TORC.SET key value [LEVEL level] [PXAT ms] [AT ms]",
-                          action);
+      return answer_error(
+          "ERR syntax error: TORC.SET key value [LEVEL level] [PXAT ms] [AT ms [NX]]", action);
     }
     if (equals_word(arguments[i], "LEVEL")) {
       const auto level = parse_level(arguments[i + 1], false, connection, action);
