@@ -50,7 +50,7 @@ file(GLOB line_sources ctl/help.cc ctl/main.cc ctl/offline_commands.cc)
 list(REMOVE_ITEM ctl_sources ${line_sources})
 torc_library(torc_ctl COLD SOURCES ${ctl_sources}
              LINK torc_input torc_placement torc_password torc_rdb torc_rocks torc_node_proto torc_toml torc_version
-                  PkgConfig::HIREDIS OpenSSL::SSL Threads::Threads nlohmann_json::nlohmann_json)
+                  PkgConfig::HIREDIS OpenSSL::SSL Threads::Threads nlohmann_json::nlohmann_json absl::flat_hash_map)
 
 # The shell: sockets, threads, clocks and files.
 file(GLOB_RECURSE shell_sources CONFIGURE_DEPENDS shell/*.cc)
@@ -77,12 +77,14 @@ add_executable(torcd main/main.cc)
 # Of a template that several units have, the linker takes the first copy, so that must not be a cold unit's.
 torc_unit(torcd)
 target_link_libraries(torcd PRIVATE torc_storage torc_rocks torc_node_proto torc_resp torc_shell torc_node torc_start)
-# Most of what a daemon allocates is small and freed soon; sanitizers bring their own allocator.
-if(NOT TORC_ASAN AND NOT TORC_TSAN)
-  target_link_libraries(torcd PRIVATE PkgConfig::JEMALLOC)
-endif()
 
 # The tool needs one source of the core. The tests link all of that.
 add_executable(torc ${line_sources} node/base/glob.cc)
 torc_unit(torc COLD)
 target_link_libraries(torc PRIVATE torc_ctl CLI11::CLI11)
+
+# Most of what a daemon or an import allocates is small and freed soon; sanitizers bring their own allocator.
+if(NOT TORC_ASAN AND NOT TORC_TSAN)
+  target_link_libraries(torcd PRIVATE PkgConfig::JEMALLOC)
+  target_link_libraries(torc PRIVATE PkgConfig::JEMALLOC)
+endif()

@@ -149,6 +149,15 @@ std::expected<Client, std::string> Client::connect_again() const {
   return connect_to({host.data(), endpoint_.port}, certified_, credentials_);
 }
 
+std::expected<Client, std::string> Client::connect_beside() const {
+  auto client = connect_again();
+  if (!client) return client;
+  client->endpoint_ = endpoint_;
+  client->endpoints_ = endpoints_;
+  client->given_ = given_;
+  return client;
+}
+
 std::expected<Client, std::string> Client::connect_to(const Endpoint& endpoint,
                                                       const std::string& certified,
                                                       const Credentials& credentials) {

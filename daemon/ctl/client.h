@@ -56,6 +56,8 @@ class Client {
   std::expected<Client, std::string> connect_to(const Endpoint& endpoint) const;
   // A second connection to this very daemon, also where its name stands for several.
   std::expected<Client, std::string> connect_again() const;
+  // Likewise, but it goes on to the other addresses as this one does.
+  std::expected<Client, std::string> connect_beside() const;
 
   const Endpoint& endpoint() const { return endpoint_; }
   const std::vector<Endpoint>& given() const { return given_; }

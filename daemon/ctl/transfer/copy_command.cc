@@ -39,7 +39,7 @@ Outcome copy_once(Keyspace& source, KeyWriter& writer, const CopyOptions& option
     progress.show_bar(options.is_dry_run ? "checking" : "copying", keys, source.estimated_keys());
     return writer.add(std::move(piece));
   });
-  if (done) done = writer.flush();
+  if (Outcome sent = writer.flush(); done) done = std::move(sent);
   if (!done) return done;
   for (const std::string& what : source.omissions().left_out) print_notice("left out " + what);
   if (source.gaps_text().empty()) return {};

@@ -60,11 +60,17 @@ bool is_refusal(const KeyPiece& last, std::string_view error) {
 
 Outcome KeyWriter::add(KeyPiece piece) {
   // A staged key ends after its group, and questions are asked before theirs.
-  const auto same = waiting_keys_.find(piece.key);
+  const size_t name = std::hash<std::string>()(piece.key);
+  const auto same = waiting_keys_.find(name);
   const bool is_out_of_order =
       same != waiting_keys_.end() && (same->second || !question_before(piece).empty());
   if (is_out_of_order || (!waiting_.empty() && waiting_.back().piece.database != piece.database)) {
-    if (Outcome sent = flush(); !sent) return sent;
+    if (Outcome sent = write_in_order(); !sent) return sent;
+  } else if (std::ranges::any_of(sent_keys_, [name](auto& keys) { return keys.contains(name); })) {
+    if (Outcome sent = pool_.finish(); !sent) {
+      take_group();
+      return sent;
+    }
   }
   const size_t bytes = piece.bytes();
   // An error inside EXEC would not undo the DEL, and only a server can judge these.
@@ -80,12 +86,15 @@ Outcome KeyWriter::add(KeyPiece piece) {
   const bool is_urgent =
       !piece.is_last || !error.empty() || piece.key.size() >= kStagingStemBytesMax;
   // A mirror's DEL comes after the group, too.
-  waiting_keys_[piece.key] = is_staged || mode_ == Mode::kMirror;
+  waiting_keys_[name] = is_staged || mode_ == Mode::kMirror;
   waiting_.push_back({std::move(piece), is_staged, std::move(error)});
   bytes_ += bytes;
   if (is_staged) staged_bytes_ += bytes;
   const bool is_full = waiting_.size() >= kKeysWrittenAtOnce || bytes_ >= kPieceBytesMax;
-  return is_urgent || is_full ? flush() : Outcome();
+  if (!is_urgent && !is_full) return {};
+  // Large values and renames would only wait for each other at the daemon, and might time out.
+  const bool is_light = staged_bytes_ < 2 * kPieceBytesMax && bytes_ < 2 * kPieceBytesMax;
+  return is_light && !is_urgent ? send_group() : write_in_order();
 }
 
 std::string KeyWriter::beyond_limits(const KeyPiece& piece) {
@@ -103,17 +112,49 @@ std::string KeyWriter::beyond_limits(const KeyPiece& piece) {
 }
 
 Outcome KeyWriter::flush() {
-  if (waiting_.empty()) return {};
-  std::vector<Write> group = std::exchange(waiting_, {});
+  const Outcome written = write_in_order();
+  return written ? pool_.close() : written;
+}
+
+std::vector<KeyWriter::Write> KeyWriter::take_group() {
   waiting_keys_.clear();
   bytes_ = 0;
-  if (const Outcome stored = store(group); !stored) {
+  return std::exchange(waiting_, {});
+}
+
+Outcome KeyWriter::send_group() {
+  sent_keys_.push_back(std::move(waiting_keys_));
+  Outcome started =
+      pool_.start([this, group = take_group(),
+                   staged_bytes = std::exchange(staged_bytes_, 0)](Client& client) mutable {
+        KeyWriter writer(client, {}, mode_);
+        writer.staged_bytes_ = staged_bytes;
+        const Outcome stored = writer.store(group);
+        return [this, stored, done = std::move(group)] {
+          sent_keys_.pop_front();
+          return report(done, stored);
+        };
+      });
+  if (!started) sent_keys_.clear();
+  return started;
+}
+
+// On the writer's own client, behind all that was sent before.
+Outcome KeyWriter::write_in_order() {
+  std::vector<Write> group = take_group();
+  if (Outcome earlier = pool_.finish(); !earlier || group.empty()) return earlier;
+  const Outcome stored = store(group);
+  if (stored) earlier_error_ = group.back().error;
+  return report(group, stored);
+}
+
+Outcome KeyWriter::report(const std::vector<Write>& group, const Outcome& stored) {
+  if (!stored) {
     const uint64_t line = group.front().piece.line;
     return std::unexpected(stored.error() + "; " +
                            (line == 0 ? "" : "from line " + std::to_string(line) + " on, ") +
                            "keys may be missing, and the import can be started again");
   }
-  earlier_error_ = group.back().error;
   Outcome outcome;
   for (const Write& write : group) {
     const bool is_reported =

@@ -1,18 +1,21 @@
 // KeyWriter: stores pieces at a daemon or a Redis, in pipelines. A key is replaced in one step or
 // not at all: a small one in a transaction, a large one or a stream by building it under its
 // staging key and renaming that. Writing a key again removes what an interrupted writer has staged.
+// Full groups of small keys are written side by side; the writes of one key keep their order.
 #pragma once
+
+#include <absl/container/flat_hash_map.h>
 
 #include <cstddef>
 #include <deque>
 #include <functional>
-#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "daemon/ctl/client.h"
 #include "daemon/ctl/transfer/key_piece.h"
+#include "daemon/ctl/write_pool.h"
 
 namespace torc::ctl {
 
@@ -45,6 +48,13 @@ class KeyWriter {
   // The commands of one write in one round trip, as views of the write or of `words_`.
   using Step = std::vector<WordViews> (KeyWriter::*)(Write&);
 
+  // By the hash of a key: whether it may end after its group. A collision only makes one wait.
+  using GroupKeys = absl::flat_hash_map<size_t, bool>;
+
+  std::vector<Write> take_group();
+  Outcome send_group();
+  Outcome write_in_order();
+  Outcome report(const std::vector<Write>& group, const Outcome& stored);
   std::string beyond_limits(const KeyPiece& piece);
   Outcome store(std::vector<Write>& group);
   Outcome add_lead(std::vector<Write>& group);
@@ -60,13 +70,15 @@ class KeyWriter {
   Client& client_;
   const Report report_;
   const Mode mode_;
-  std::vector<Write> waiting_;                // of one database
-  std::map<std::string, bool> waiting_keys_;  // and whether each may end after its group
-  size_t bytes_ = 0;                          // of those that wait
-  size_t staged_bytes_ = 0;                   // of the keys that the next group renames
-  std::string earlier_error_;                 // of the key whose last piece is still to come
+  std::vector<Write> waiting_;  // of one database
+  GroupKeys waiting_keys_;
+  std::deque<GroupKeys> sent_keys_;  // of the groups in the pool
+  size_t bytes_ = 0;                 // of those that wait
+  size_t staged_bytes_ = 0;          // of the keys that the next group renames
+  std::string earlier_error_;        // of the key whose last piece is still to come
   std::deque<std::string> words_;
   std::optional<bool> is_redis_;
+  WritePool pool_{client_};
 };
 
 }  // namespace torc::ctl
