@@ -12,8 +12,7 @@ namespace torc::storage {
 bool OpenTransactions::add(std::string_view key, const RecordView& record, uint32_t partition) {
   if ((is_decision_key(key) || is_old_decision_key(key)) && is_key(record))
     decisions_.emplace(key, record.value);
-  if (is_internal(key)) return false;
-  if (record.log == kWeakLog) weak_partitions_.insert(partition);
+  if (record.log == kWeakLog && !is_internal(key)) weak_partitions_.insert(partition);
   if (record.lock.empty()) return false;
   proofs_.insert_range(proofs_of(record));
   locked_.emplace(key, Locked{encode(record), partition});

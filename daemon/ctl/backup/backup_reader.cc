@@ -10,7 +10,6 @@
 
 #include "daemon/ctl/backup/backup_parts.h"
 #include "daemon/ctl/backup/stored_keys.h"
-#include "daemon/node/base/atomic.pb.h"
 #include "daemon/node/base/peer.pb.h"
 #include "storage/key_codec.h"
 #include "storage/recovery/loose_tables.h"
@@ -18,7 +17,6 @@
 #include "storage/rocks/data_dir.h"
 #include "storage/rocks/format_migration.h"
 #include "storage/salvage.h"
-#include "storage/stored_scripts.h"
 
 namespace torc::ctl {
 namespace {
@@ -50,25 +48,6 @@ RecordLookup lookup_in(const storage::LooseTables& tables) {
     });
     return read.ok() ? found : std::string();
   };
-}
-
-StoredKeys::Outcome visit_record(uint32_t partition, std::string_view key,
-                                 const storage::RecordView& record, StoredKeys& keys,
-                                 const BackupReader::Visitor& visitor) {
-  if (!storage::is_reserved(key)) return keys.add(key, record, partition);
-  const bool has_libraries = key == storage::libraries_key();
-  if (!has_libraries && key != storage::scripts_key()) return keys.add(key, record, partition);
-  pb::Libraries libraries;
-  if (has_libraries && !libraries.ParseFromString(std::string(record.value)))
-    return std::unexpected("the libraries of functions are damaged");
-  storage::Elements texts = has_libraries ? storage::Elements() : storage::scripts_in(record.value);
-  for (const pb::Library& library : libraries.all()) texts.emplace_back(library.code());
-  for (const std::string_view text : texts) {
-    const BackupKey found{
-        .key = {}, .values = {std::string(text)}, .is_script = true, .is_library = has_libraries};
-    if (auto visited = visitor(found); !visited) return visited;
-  }
-  return {};
 }
 
 }  // namespace
@@ -167,7 +146,7 @@ std::expected<void, std::string> BackupReader::visit(uint64_t lead_ms,
     const std::vector<storage::Engine*> stores = owners_of(partition);
     const Status read = storage::visit_joined(
         stores, partition, kept_, [&](std::string_view key, const storage::RecordView& record) {
-          outcome = visit_record(partition, key, record, keys, visitor);
+          outcome = keys.add(key, record, partition);
           return outcome.has_value();
         });
     if (!read.ok()) {
@@ -237,7 +216,7 @@ std::expected<size_t, std::string> visit_store(storage::Engine& store, const std
     if (!key || !record) {
       outcome = std::unexpected("a stored record is malformed");
     } else {
-      outcome = visit_record(key->partition, key->key, *record, keys, visitor);
+      outcome = keys.add(key->key, *record, key->partition);
     }
     return outcome.has_value();
   };

@@ -3,16 +3,39 @@
 #include <algorithm>
 #include <utility>
 
+#include "daemon/node/base/atomic.pb.h"
 #include "storage/causal.h"
 #include "storage/collection.h"
 #include "storage/field_lifetimes.h"
+#include "storage/stored_scripts.h"
 
 namespace torc::ctl {
+namespace {
+
+// Of the reserved keys, only the scripts and the libraries are for clients.
+StoredKeys::Outcome visit_code(std::string_view key, std::string_view value,
+                               const BackupReader::Visitor& visitor) {
+  const bool has_libraries = key == storage::libraries_key();
+  if (!has_libraries && key != storage::scripts_key()) return {};
+  pb::Libraries libraries;
+  if (has_libraries && !libraries.ParseFromString(std::string(value)))
+    return std::unexpected("the libraries of functions are damaged");
+  storage::Elements texts = has_libraries ? storage::Elements() : storage::scripts_in(value);
+  for (const pb::Library& library : libraries.all()) texts.emplace_back(library.code());
+  for (const std::string_view text : texts) {
+    const BackupKey found{
+        .key = {}, .values = {std::string(text)}, .is_script = true, .is_library = has_libraries};
+    if (auto visited = visitor(found); !visited) return visited;
+  }
+  return {};
+}
+
+}  // namespace
 
 StoredKeys::Outcome StoredKeys::add(std::string_view key, const storage::RecordView& record,
                                     uint32_t partition) {
-  if (open_.add(key, record, partition) || storage::is_internal(key) || !record.is_live(0))
-    return {};
+  if (open_.add(key, record, partition) || !record.is_live(0)) return {};
+  if (storage::is_internal(key)) return visit_code(key, record.value, visitor_);
   if (!record.has_siblings()) return visit(key, record, partition);
   auto causal = storage::CausalValue::parse(record.causal);
   if (!causal) return std::unexpected(causal.error().message());

@@ -9,6 +9,7 @@
 #include "storage/intent.h"
 #include "storage/placed_keys.h"
 #include "storage/record.pb.h"
+#include "storage/stored_scripts.h"
 
 namespace torc::ctl::stored_keys_test {
 namespace {
@@ -18,9 +19,7 @@ using Records = std::map<std::string, std::string>;
 constexpr storage::Version kVersion{2, {1}};
 constexpr storage::RecordView kAbsent{.version = kVersion, .tombstone = true};
 
-// A transaction has made one key, and deleted another.
-void check_outcome(const Records& records, bool is_committed,
-                   std::span<const RecordLookup> stores = {}) {
+Records keys_in(const Records& records, std::span<const RecordLookup> stores = {}) {
   Records found;
   const BackupReader::Visitor visitor = [&](const BackupKey& key) -> StoredKeys::Outcome {
     found.emplace(key.key, key.values.front());
@@ -30,7 +29,14 @@ void check_outcome(const Records& records, bool is_committed,
   for (const auto& [key, record] : records)
     CHECK(keys.add(key, storage::RecordView::parse(record).value()));
   CHECK(keys.finish());
-  CHECK(found == (is_committed ? Records{{"made", "new"}} : Records{{"deleted", "old"}}));
+  return found;
+}
+
+// A transaction has made one key, and deleted another.
+void check_outcome(const Records& records, bool is_committed,
+                   std::span<const RecordLookup> stores = {}) {
+  CHECK(keys_in(records, stores) ==
+        (is_committed ? Records{{"made", "new"}} : Records{{"deleted", "old"}}));
 }
 
 TEST_CASE("stored keys: an intent has its new value only if the transaction has committed") {
@@ -44,6 +50,19 @@ TEST_CASE("stored keys: an intent has its new value only if the transaction has 
   check_outcome(records, false);
   records[decision] = storage::encode({.version = kVersion, .value = "keys"});
   check_outcome(records, true);
+}
+
+TEST_CASE("stored keys: the scripts can hold an intent, too") {
+  const std::string decision = storage::decision_key(3, kVersion);
+  storage::CollectionWriter scripts;
+  scripts.add("Lreturn 1");
+  const std::string loaded = scripts.take();
+  Records records{
+      {storage::scripts_key(),
+       storage::encode_intent(&kAbsent, {.version = kVersion, .value = loaded}, decision)}};
+  CHECK(keys_in(records).empty());
+  records[decision] = storage::encode({.version = kVersion, .value = "keys"});
+  CHECK(keys_in(records) == Records{{"", "return 1"}});
 }
 
 TEST_CASE("stored keys: an undecided transaction has committed if all its keys show it") {
