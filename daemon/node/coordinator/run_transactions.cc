@@ -219,6 +219,7 @@ class Transactions {
     size_t bytes = 0;
     for (size_t i = 0; i < keys_.size(); ++i) {
       if (storage::database_of(keys_[i].name) != storage::database_of(keys_[0].name)) return false;
+      if (storage::is_internal(keys_[i].name)) return false;  // no flush removes scripts
       bytes += keys_[i].name.size() + (keys_[i].is_written ? 0 : run_.keys[i].base.bytes);
     }
     return bytes <= kBytesMax;
