@@ -72,7 +72,8 @@ void Transaction::add(node::Request request, Rendering rendering, const StepFact
 
 std::optional<node::Request> Transaction::take_request() {
   if (keys.empty() && command.steps().empty()) return std::nullopt;
-  if (keys.size() == 1) {
+  // A request on one key counts among the hot keys, whose names operators see.
+  if (keys.size() == 1 && !storage::is_internal(keys.begin()->first)) {
     node::AtomicRequest request{keys.begin()->first, std::move(keys.begin()->second.watch), level};
     request.command.mutable_steps()->Swap(command.mutable_steps());
     // Whether the watched key has changed is to be told in any case.

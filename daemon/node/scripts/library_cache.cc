@@ -5,7 +5,6 @@
 
 #include "daemon/node/scripts/answers.h"
 #include "daemon/node/values/library_record.h"
-#include "daemon/node/values/reply.h"
 #include "daemon/node/values/words.h"
 
 namespace torc::node {
@@ -35,7 +34,10 @@ void LibraryCache::report(RequestId id, ScriptRequest request) {
 
 void LibraryCache::change(RequestId id, ScriptRequest request) {
   const auto made = std::make_shared<std::expected<pb::LibraryChange, std::string>>();
-  const auto make = [made, request = std::move(request)] { *made = library_change_of(request); };
+  const auto make = [made, request = std::move(request)] {
+    uint64_t work = 0;
+    *made = library_change_of(request, work);
+  };
   runtime_.jobs.run(true, make, [this, id, made](bool has_run) {
     if (!has_run) return runtime_.answer(id, busy_with_scripts());
     made->has_value() ? store(id, **made) : runtime_.answer(id, error_text(made->error()));
@@ -47,17 +49,14 @@ void LibraryCache::store(RequestId id, const pb::LibraryChange& change) {
   pb::AtomicStep& step = *request.command.add_steps();
   step.set_kind(pb::AtomicStep::CHANGE_LIBRARIES);
   step.set_value(change.SerializeAsString());
-  TextReply success;
-  ReplyWriter writer(success.text, Protocol::kResp2);
-  const bool is_load = !change.is_restore() && change.added_size() > 0;
-  is_load ? writer.bulk(change.added(0).name()) : writer.simple("OK");
-  runtime_.inner.ask(std::move(request), {}, [this, id, success](Reply& reply) {
+  runtime_.inner.ask(std::move(request), {}, [this, id](Reply& reply) {
     const auto* const done = std::get_if<AtomicReply>(&reply);
     if (done == nullptr) return runtime_.answer(id, std::get<ErrorReply>(reply));
     const pb::StepOutcome& outcome = done->outcome.steps(0);
     if (!outcome.error().empty()) return runtime_.answer(id, error_text(outcome.error()));
+    const TextReply success{outcome.value()};
     // A daemon that misses a function reads the key anyway.
-    if (outcome.value() == kOnlyAdded) return runtime_.answer(id, success);
+    if (!outcome.removes_code()) return runtime_.answer(id, success);
     runtime_.inner.at(runtime_.now.at + kLease,
                       [this, id, success] { runtime_.answer(id, success); });
   });

@@ -9,12 +9,18 @@
 #include "daemon/node/values/lua/script.h"
 #include "daemon/node/values/reply.h"
 #include "daemon/node/values/script_record.h"
+#include "daemon/node/values/script_steps.h"
 
 namespace torc::node {
 namespace {
 
+// One that gets its text from the desk.
 bool is_script(const pb::AtomicStep& step) {
-  return step.kind() == pb::AtomicStep::SCRIPT;
+  return step.kind() == pb::AtomicStep::SCRIPT && step.key().empty();
+}
+
+bool is_script_request(const pb::AtomicStep& step) {
+  return step.kind() == pb::AtomicStep::SCRIPT_REQUEST;
 }
 
 bool is_eval(const pb::AtomicStep& step) {
@@ -29,12 +35,13 @@ ErrorReply late_replicas() {
 
 bool ScriptDesk::prepare(RequestId& id, Request& request) {
   pb::AtomicCommand* const command = command_of(request);
-  const auto may_publish = [](const pb::AtomicStep& step) {
-    return is_script(step) || step.publishes();
+  const auto is_for_desk = [](const pb::AtomicStep& step) {
+    return is_script(step) || step.publishes() || is_script_request(step);
   };
-  if (command == nullptr || std::ranges::none_of(command->steps(), may_publish)) return true;
+  if (command == nullptr || std::ranges::none_of(command->steps(), is_for_desk)) return true;
   const auto is_cached = [this](const pb::AtomicStep& step) {
-    if (!is_script(step)) return true;
+    // What follows a change in its pipeline must not get its texts before that is made.
+    if (!is_script(step)) return !is_script_request(step);
     return (step.has_function() ? libraries_.is_fresh() : cache_.is_fresh()) &&
            text_of(step) != nullptr;
   };
@@ -53,7 +60,7 @@ bool ScriptDesk::is_too_long(const pb::AtomicCommand& command) const {
   std::map<std::string_view, size_t> given;
   size_t bytes = 0;
   for (const pb::AtomicStep& step : command.steps()) {
-    if (!is_script(step)) continue;
+    if (!is_script(step) && !step.has_script()) continue;
     size_t& text_bytes = given[step.sha()];
     const std::string* const text = step.has_script() ? &step.script() : text_of(step);
     if (text != nullptr) text_bytes = text->size();
@@ -89,14 +96,17 @@ void ScriptDesk::wait_for_scripts(uint64_t number) {
 bool ScriptDesk::complete(pb::AtomicCommand& command) const {
   if (is_too_long(command)) return true;                 // run() refuses it
   std::map<std::string_view, const std::string*> given;  // by earlier steps
+  bool is_flushed = false;
   bool is_complete = true;
   for (pb::AtomicStep& step : *command.mutable_steps()) {
-    if (!is_script(step)) continue;
-    if (step.has_script()) {
-      if (is_eval(step)) given.emplace(step.sha(), &step.script());
-      continue;
+    if (flushes_scripts(step)) {
+      given.clear();
+      is_flushed = true;
     }
+    if (step.has_script() && !step.has_function()) given.emplace(step.sha(), &step.script());
+    if (!is_script(step) || step.has_script()) continue;
     const auto earlier = given.find(step.sha());
+    if (is_flushed && is_eval(step) && earlier == given.end()) continue;
     const std::string* const script = earlier != given.end() ? earlier->second : text_of(step);
     if (script != nullptr) step.set_script(*script);
     is_complete &= script != nullptr || step.has_function();
@@ -195,6 +205,11 @@ InnerRequests::Then ScriptDesk::publishing_for(RequestId id) {
         ReplyWriter(text, Protocol::kResp2).integer(receivers);
       }
       done->outcome.clear_publications();
+      if (std::ranges::any_of(done->outcome.steps(), &pb::StepOutcome::removes_code)) {
+        runtime_.inner.at(runtime_.now.at + LeasedCopy::kLease,
+                          [this, id, late = std::move(*done)] { runtime_.reply(id, late); });
+        return;
+      }
     }
     runtime_.reply(id, std::move(reply));
   };
@@ -203,22 +218,7 @@ InnerRequests::Then ScriptDesk::publishing_for(RequestId id) {
 void ScriptDesk::on_script(RequestId id, ScriptRequest request) {
   auto answer = [this, id, request](const ErrorReply* error) {
     if (error != nullptr) return runtime_.answer(id, *error);
-    TextReply reply;
-    ReplyWriter writer(reply.text, Protocol::kResp2);
-    if (request.verb == ScriptRequest::Verb::kExists) {
-      writer.array(request.words.size());
-      for (const std::string& sha : request.words)
-        writer.integer(cache_.find(sha) != nullptr ? 1 : 0);
-    } else if (request.verb == ScriptRequest::Verb::kShow) {
-      const std::string* const script = cache_.find(request.words.front());
-      script != nullptr ? writer.bulk(*script) : writer.error(kNoScript);
-    } else if (request.verb == ScriptRequest::Verb::kList) {
-      writer.array(cache_.all().size());
-      for (const auto& [sha, script] : cache_.all()) writer.bulk(script);
-    } else {
-      request.words.empty() ? writer.simple("OK") : writer.bulk(sha_of(request.words.front()));
-    }
-    runtime_.answer(id, std::move(reply));
+    runtime_.answer(id, TextReply{script_reply(cache_.all(), request)});
   };
   switch (request.verb) {
     case ScriptRequest::Verb::kLoad:

@@ -1,6 +1,7 @@
 // ScriptDesk: answers SCRIPT and FUNCTION, and runs the requests that hold scripts or PUBLISH. It
 // puts each script's text into its step, so that it can run on any thread. What the steps have
-// published goes out when they have happened. Driven by its Node, and by its inner requests.
+// published goes out when they have happened. A transaction that has removed code is answered when
+// no copy with that counts any more. Driven by its Node, and by its inner requests.
 #pragma once
 
 #include <cstdint>

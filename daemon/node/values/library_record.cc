@@ -113,7 +113,8 @@ void write_library_counts(const pb::Libraries& libraries, ReplyWriter& writer) {
 
 }  // namespace
 
-std::expected<pb::LibraryChange, std::string> library_change_of(const ScriptRequest& request) {
+std::expected<pb::LibraryChange, std::string> library_change_of(const ScriptRequest& request,
+                                                                uint64_t& work) {
   pb::LibraryChange change;
   change.set_kind(request.change);
   if (request.change == pb::LibraryChange::DELETE) change.set_deleted(request.words.front());
@@ -121,7 +122,6 @@ std::expected<pb::LibraryChange, std::string> library_change_of(const ScriptRequ
   change.set_is_restore(request.verb == ScriptRequest::Verb::kRestoreLibraries);
   const auto codes = change.is_restore() ? codes_in_payload(request.words.front()) : request.words;
   if (!codes) return std::unexpected(codes.error());
-  uint64_t work = 0;
   size_t bytes = 0;
   for (const std::string& code : *codes) {
     if (work > kAllWorkMax) return std::unexpected("TOOBIG the libraries take too long to load");
@@ -134,11 +134,11 @@ std::expected<pb::LibraryChange, std::string> library_change_of(const ScriptRequ
   return change;
 }
 
-pb::StepOutcome change_libraries(const pb::AtomicStep& step, Key& key) {
+pb::StepOutcome change_libraries(const std::string& serialized, Key& key) {
   pb::StepOutcome outcome;
   pb::LibraryChange change;
   pb::Libraries libraries;
-  if (!change.ParseFromString(step.value()) ||
+  if (!change.ParseFromString(serialized) ||
       (key.state.value && change.kind() != pb::LibraryChange::FLUSH &&
        !libraries.ParseFromString(*key.state.value))) {
     outcome.set_error("ERR the stored libraries are damaged: FUNCTION FLUSH removes them");
@@ -146,9 +146,14 @@ pb::StepOutcome change_libraries(const pb::AtomicStep& step, Key& key) {
   }
   const int sum = libraries.all_size() + change.added_size();
   const bool is_flush = change.kind() == pb::LibraryChange::FLUSH;
+  std::string success;
+  ReplyWriter writer(success, Protocol::kResp2);
+  const bool is_load = !change.is_restore() && change.added_size() > 0;
+  is_load ? writer.bulk(change.added(0).name()) : writer.simple("OK");
   outcome.set_error(apply_library_change(std::move(change), libraries));
   if (!outcome.error().empty()) return outcome;
-  if (!is_flush && libraries.all_size() == sum) outcome.set_value(std::string(kOnlyAdded));
+  outcome.set_value(std::move(success));
+  outcome.set_removes_code(is_flush || libraries.all_size() != sum);
   key.state = {.value = libraries.SerializeAsString()};
   key.is_written = true;
   return outcome;

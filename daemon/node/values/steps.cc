@@ -13,6 +13,7 @@
 #include "daemon/node/values/library_record.h"
 #include "daemon/node/values/lua/script.h"
 #include "daemon/node/values/script_record.h"
+#include "daemon/node/values/script_steps.h"
 #include "storage/field_lifetimes.h"
 #include "storage/tree/layout.h"
 #include "storage/tree/ordered_map.h"
@@ -86,10 +87,14 @@ pb::StepOutcome restore(const pb::AtomicStep& step, Key& key, Keyspace& keyspace
 
 pb::StepOutcome run_step(const pb::AtomicStep& step, Keyspace& keyspace) {
   if (step.kind() == pb::AtomicStep::CALL) return run_call_step(step, keyspace);
-  if (step.kind() == pb::AtomicStep::SCRIPT) return run_script(step, keyspace);
+  if (step.key().empty() && step.kind() == pb::AtomicStep::SCRIPT)
+    return run_script(step, keyspace);
   Key* const key = keyspace.find(step.key());
   assert(key != nullptr);
-  if (step.kind() == pb::AtomicStep::CHANGE_LIBRARIES) return change_libraries(step, *key);
+  if (step.kind() == pb::AtomicStep::SCRIPT) return run_function_in(step, *key, keyspace);
+  if (step.kind() == pb::AtomicStep::SCRIPT_REQUEST)
+    return run_script_request(step, *key, keyspace);
+  if (step.kind() == pb::AtomicStep::CHANGE_LIBRARIES) return change_libraries(step.value(), *key);
   return step.kind() == pb::AtomicStep::RESTORE ? restore(step, *key, keyspace)
                                                 : keep_script(step, *key);
 }

@@ -3,9 +3,12 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/node/values/script_steps.h"
+#include "daemon/resp/audit.h"
 #include "daemon/resp/commands.h"
 #include "daemon/resp/commands/handlers.h"
 #include "daemon/resp/wire.h"
+#include "storage/stored_scripts.h"
 
 namespace torc::resp {
 namespace {
@@ -17,16 +20,28 @@ bool is_backdated(const node::Request& request) {
 }
 
 // It only describes the daemon or the cluster, so it need not be a part of the atomic step.
-bool is_question(const Command& command, const Arguments& arguments, const Action& action) {
-  if (command.handler == handlers::script || command.handler == handlers::function)
-    return std::get<node::ScriptRequest>(action.request).only_reads();
-  return command.handler == handlers::time || command.handler == handlers::info ||
+bool is_question(const Command& command, const Arguments& arguments) {
+  return command.handler == handlers::script || command.handler == handlers::function ||
+         command.handler == handlers::time || command.handler == handlers::info ||
          command.handler == handlers::dbsize || command.handler == handlers::wait ||
          command.handler == handlers::waitaof || command.handler == handlers::lastsave ||
          command.handler == handlers::random_key ||
          (command.handler == handlers::client && equals_word(arguments[1], "TRACKING")) ||
          (command.handler == handlers::config && equals_word(arguments[1], "GET")) ||
          (command.handler == handlers::client && equals_word(arguments[1], "LIST"));
+}
+
+// A change of the scripts or libraries is a step on their key, and so is what reads them after it.
+void use_stored_code(const Transaction& transaction, Action& action) {
+  if (auto* const asked = std::get_if<node::ScriptRequest>(&action.request)) {
+    if (asked->only_reads() && !transaction.keys.contains(node::key_of(*asked))) return;
+    action.is_audited = is_audited(action.request);
+    action.request = node::as_step(std::move(*asked));
+  } else if (pb::AtomicCommand* const command = node::command_of(action.request);
+             command != nullptr && command->steps(0).has_function() &&
+             transaction.keys.contains(storage::libraries_key())) {
+    command->mutable_steps(0)->set_key(storage::libraries_key());
+  }
 }
 
 }  // namespace
@@ -56,12 +71,13 @@ void queue(const Command& command, const Arguments& arguments, Connection& conne
   Transaction& transaction = connection.transaction;
   action.is_barrier = false;
   const bool is_request = action.kind == Action::Kind::kRequest;
+  if (is_request) use_stored_code(transaction, action);
   const bool is_text = action.kind == Action::Kind::kAnswer && !action.answer.empty();
   const bool is_step = is_request && node::command_of(action.request) != nullptr;
   if (is_request && is_backdated(action.request)) {
     transaction.refuse(": its commands happen now, and none can have AT");
-  } else if (!is_text && !is_step && !is_question(command, arguments, action)) {
-    const bool has_verb = command.group == "scripting" || command.handler == handlers::client;
+  } else if (!is_text && !is_step && !is_question(command, arguments)) {
+    const bool has_verb = command.handler == handlers::client;
     transaction.refuse(": '" + lower_case(command.name) +
                        (has_verb ? "|" + lower_case(arguments[1]) : "") +
                        "' is no change or read of given keys, and cannot be in a transaction");

@@ -327,9 +327,6 @@ def scripts_in_transactions():
     client.fails("NOSCRIPT", "SCRIPT", "SHOW", "abc")
     reads = [["SCRIPT", "SHOW", digest], ["SCRIPT", "EXISTS", digest], ["FUNCTION", "LIST"], ["EVALSHA", digest, "0"]]
     expect("reads", client.all([["MULTI"], *reads, ["EXEC"]])[-1], ["return 'shown'", [1], [], "shown"])
-    for words in (["SCRIPT", "FLUSH"], ["FUNCTION", "LOAD", "#!lua name=a"]):
-        error = client.all([["MULTI"], words, ["EXEC"]])[-1]
-        expect(error, error.lower().startswith(f"-EXECABORT Transaction discarded: '{words[0]}|{words[1]}'".lower()), True)
 
 
 # --- Keys

@@ -1,5 +1,6 @@
 """The cases of functions_test: functions.py CASE BASE_PORT VALKEY_PORT."""
 
+import hashlib
 import sys
 
 from checks import expect
@@ -66,6 +67,50 @@ def answers():
         torc.ask("HELLO", str(protocol))
         for words in [["FUNCTION", "FLUSH"], *commands]:
             expect(str(words), torc.ask(*words), valkey.ask(*words))
+
+
+def transactions():
+    """The changes of SCRIPT and FUNCTION happen in their place among the other commands, or not at all."""
+    text = "return redis.call('INCR', KEYS[1])"
+    digest = hashlib.sha1(text.encode()).hexdigest()
+    load, run, exists = ["SCRIPT", "LOAD", text], ["EVALSHA", digest, "1", "n"], ["SCRIPT", "EXISTS", digest]
+    call, delete = ["FCALL", "step", "0"], ["FUNCTION", "DELETE", "step"]
+    flush = ["SCRIPT", "FLUSH"]
+
+    def put(value):
+        return ["FUNCTION", "LOAD", "REPLACE", returning("step", value)]
+
+    def multi(*commands):
+        return [["MULTI"], *commands, ["EXEC"]]
+
+    spoiled = [["WATCH", "w"], ["SET", "w", "v"]]
+    pipelines = [
+        [["DEL", "n"], *spoiled, *multi(load, put(0)), exists, call],
+        [*multi(exists, run, load, exists, *[run] * 100, ["SCRIPT", "SHOW", digest], ["SCRIPT", "LOAD", "x x"]), run],
+        [*multi(run, flush, run, exists, load, run, flush), run],
+        [*multi(call, put(1), call, ["SET", "k", "v"], ["FUNCTION", "LOAD", returning("step", 9)], call), call],
+        [*multi(put(2), ["FUNCTION", "LIST", "LIBRARYNAME", "step"]), call],
+        [*spoiled, *multi(delete), call],
+        [*multi(call, delete, call, delete, ["FUNCTION", "RESTORE", "x"], put(3), ["FCALL_RO", "step", "0"], delete), call],
+    ]
+    torc, other, valkey = log_in(), log_in(daemon=1), Connection(VALKEY_PORT)
+    for commands in pipelines:
+        torc.send(commands)
+        valkey.send(commands)
+        for words in commands:
+            expect(f"{words} of {commands}"[:600], torc.read(), valkey.read())
+        for words in (exists, call):
+            expect(f"{words} at another daemon", other.ask(*words), valkey.ask(*words))
+
+    def answer(*commands):
+        torc.send(multi(*commands))
+        return str([torc.read() for _ in multi(*commands)][-1])
+
+    payload = torc.ask("FUNCTION", "DUMP").value.decode("latin-1")
+    expect("a payload", answer(["FUNCTION", "FLUSH"], ["FUNCTION", "RESTORE", payload], ["FCALL", "put", "1", "k", "v"]), "*[+OK, +OK, +OK]")
+    expect("a limit", answer(put(4), load, ["FUNCTION", "LOAD", library("long", "-" * (1 << 20))])[:7], "-TOOBIG")
+    says(other, "not found", *call)
+    says(other, "NOSCRIPT", *run)
 
 
 def payloads():
