@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "storage/field_lifetimes.h"
 #include "storage/key_codec.h"
 #include "storage/record.h"
 
@@ -29,7 +30,10 @@ void KeyCount::Known::add(Database database, std::string_view encoded, uint64_t 
   const auto record = RecordView::parse(encoded);
   if (!record || !record->is_live(now_ms)) return;
   const uint64_t expiry = record->expires_at();
-  tally.add(database, {.keys = 1, .expiring = expiry != 0});
+  // A hash that only ends with its last field has no lifetime of its own.
+  const tree::Lifetimes fields = lifetimes_of(*record);
+  tally.add(database,
+            {.keys = 1, .expiring = (fields.count != 0 ? fields.key_expiry_ms : expiry) != 0});
   if (expiry != 0) until_ms = std::min(until_ms, expiry);
 }
 
