@@ -5,6 +5,7 @@
 #include <set>
 #include <string>
 
+#include "daemon/node/scans/scanner.h"
 #include "tests/scenarios/story.h"
 
 namespace torc::sim::scan_test {
@@ -184,6 +185,18 @@ TEST_CASE("scan: RANDOMKEY names each key that may be seen, and no other") {
   CHECK(names("key7", 3) == std::set<std::string>{"key7"});
   story.crash(2);
   CHECK(refused(heard(story.call(0, node::RandomKeyRequest{}))));
+}
+
+TEST_CASE("scan: RANDOMKEY is soon through an empty database beside a full one") {
+  ScanStory story;
+  for (int i = 0; i < 2000; ++i) story.set(0, "key" + std::to_string(i), "v");
+  story.network().config().stream_delay = std::chrono::milliseconds(10);
+  const Instant began = story.now();
+  const auto reply = story.call(0, node::RandomKeyRequest{.level = {}, .database = 1});
+  REQUIRE(std::holds_alternative<node::ScanReply>(*reply));
+  CHECK(std::get<node::ScanReply>(*reply).keys.empty());
+  // Only its first scan passes the other keys in small pages, until its time is over.
+  CHECK(story.now() - began < 3 * node::Scanner::kScanTimeMax);
 }
 
 TEST_CASE("scan: a cursor that no scan gave ends at once") {

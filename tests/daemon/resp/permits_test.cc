@@ -45,6 +45,20 @@ TEST_CASE(
   CHECK(budget.answers.held() == 0);
 }
 
+TEST_CASE("permits: CLIENT KILL does not wait for a client that leaves its CLIENT LIST unread") {
+  Budget budget;
+  Talk deaf({}, false, &budget);
+  deaf.session.on_bytes(command({"CLIENT", "LIST"}));
+  const node::RequestId list = deaf.node.take(0).id;
+  deaf.session.on_reply(list, node::TextReply{std::string(kBytes, 'c')});
+  budget.grant();
+  Talk lister({}, false, &budget);
+  CHECK(lister.say({"CLIENT", "LIST"}).empty());
+  CHECK(lister.node.submitted == 0);
+  Talk killer({}, false, &budget);
+  CHECK(killer.say({"CLIENT", "KILL", "ID", "6"}) == ":0\r\n");
+}
+
 TEST_CASE("permits: a connection gets them in the order of its answers") {
   Budget budget({.answer_bytes = kBytes * 3 / 2});
   Reader reader(budget, 3);
