@@ -184,10 +184,11 @@ Task<bool> Batch::run() {
   run_.limits = runtime_.config.tree;
   if (is_transaction_) run_.take_one_time(context_.expiry.now_ms());
   if (locks_keys()) {
-    run_.peek = [view = context_.cluster.view, self = context_.cluster.self,
-                 &env = runtime_.env](std::string_view key) {
+    run_.peek = [view = context_.cluster.view, self = context_.cluster.self, &env = runtime_.env](
+                    std::string_view key, bool may_read) {
       const uint32_t partition = view->partition_of(key);
-      return contains(view->owners(partition), self) ? env.peek(partition, key) : std::string();
+      return contains(view->owners(partition), self) ? env.peek(partition, key, may_read)
+                                                     : std::nullopt;
     };
   }
   if (locks_keys() && !rows_.empty()) {

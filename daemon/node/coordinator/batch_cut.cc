@@ -32,7 +32,10 @@ void Batch::answer(Command& command, Outcome&& outcome) {
   if (outcome.events != nullptr) runtime_.key_events.push_back(std::move(outcome.events));
   if (command.is_answered) return;
   coordinator_.on_answered(command);
-  if (outcome.needs_keys) return coordinator_.run(as_transaction(command));
+  if (outcome.needs_keys) {
+    command.deadline = std::max(command.deadline, extended_until());
+    return coordinator_.run(as_transaction(command));
+  }
   if (!outcome.reply) return runtime_.reply(command.id, returned(command));
   if (is_heal()) return runtime_.reply(command.id, *std::move(outcome.reply));
   const bool is_strict = std::holds_alternative<ErrorReply>(*outcome.reply) &&

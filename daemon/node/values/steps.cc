@@ -12,6 +12,7 @@
 #include "daemon/node/values/expiry.h"
 #include "daemon/node/values/library_record.h"
 #include "daemon/node/values/lua/script.h"
+#include "daemon/node/values/questions.h"
 #include "daemon/node/values/script_record.h"
 #include "storage/field_lifetimes.h"
 #include "storage/tree/layout.h"
@@ -37,8 +38,8 @@ bool runs_commands(const pb::AtomicStep& step) {
 pb::StepOutcome run_call_step(const pb::AtomicStep& step, Keyspace& keyspace) {
   const UnpackedWords words(step.value());
   const Arguments arguments = words.arguments();
-  const ValueCommand* const command =
-      arguments.size() > 0 ? find_value_command(arguments[0]) : nullptr;
+  const ValueCommand* command = arguments.size() > 0 ? find_value_command(arguments[0]) : nullptr;
+  if (command == nullptr && arguments.size() > 0) command = find_question(arguments[0]);
   pb::StepOutcome outcome;
   if (command == nullptr || !command->takes(arguments.size())) {
     outcome.set_error("ERR unknown command");
