@@ -218,12 +218,13 @@ void Node::Impl::take(pb::Envelope& message, bool tells_health, Permit permit) {
 }
 
 void Node::Impl::on_info(RequestId id, InfoRequest request) {
+  runtime_.env.describe_clients(request);
   const bool counts = shows_keys(request) && is_member() && cluster_.dismissal == nullptr;
   const bool is_glance = !names_keys(request);
   auto tell = [this, id, info = std::move(request)](const std::optional<storage::KeyTally>& keys) {
     const bool is_loading = unready().is_loading || runtime_.metrics.is_cut_off();
-    runtime_.env.answer(id, TextReply{info_text(runtime_, cluster_, time_, metrics(), started_,
-                                                info, is_loading, keys)});
+    runtime_.reply(id, TextReply{info_text(runtime_, cluster_, time_, metrics(), started_, info,
+                                           is_loading, keys)});
   };
   counts ? status_.count_keys(is_glance, std::move(tell)) : tell(std::nullopt);
 }
@@ -439,6 +440,8 @@ void Node::Impl::run_for_client(RequestId id, Request& request) {
     runtime_.env.answer(id, durability_reply(*cluster_.view, time_.best_time_ms(), *asked));
   } else if (const auto* size = std::get_if<SizeRequest>(&request)) {
     status_.on_size(id, size->database);
+  } else if (auto* info = std::get_if<InfoRequest>(&request)) {
+    on_info(id, std::move(*info));
   } else {
     status_.on_status(id);
   }

@@ -10,7 +10,7 @@
 
 #include "daemon/node/base/disk_space.h"
 #include "daemon/node/base/key_hash.h"
-#include "daemon/node/values/lua/sandbox.h"
+#include "daemon/node/values/waiter.h"
 #include "daemon/resp/commands.h"
 #include "daemon/shell/stop_signals.h"
 #include "storage/rocks/data_dir.h"
@@ -54,7 +54,7 @@ EventLoop::EventLoop(EventLoopConfig config)
       lost_store_(config_.data_dir),
       board_([this] { wake_->notify(); }) {
   node::KeyHash::seed = random_();
-  node::lua::Sandbox::thread_time_ns = thread_time_ns;
+  node::thread_time_ns = thread_time_ns;
   uv_loop_init(&loop_);
   before_sleep_ = make_handle(uv_prepare_init, &loop_, this);
   uv_prepare_start(before_sleep_.get(),
@@ -175,12 +175,20 @@ void EventLoop::select_clients(NodeId asker, const pb::ClientsOrder& order) {
   });
 }
 
-std::string EventLoop::peek(uint32_t partition, std::string_view key) {
+std::optional<std::string> EventLoop::peek(uint32_t partition, std::string_view key,
+                                           bool may_read) {
   storage::StorageRequest request{
       .op = storage::ReadRecord{partition, std::string(key), node::kSmallBytesMax}};
   std::optional<storage::StorageResult> result = executor_->execute_cached(request);
-  auto* const read = result ? &std::get<storage::ReadRecordResult>(result->value) : nullptr;
-  return read != nullptr && read->left_out == 0 ? std::move(read->record) : std::string();
+  if (!result && may_read) {
+    std::vector<storage::StorageRequest> one;
+    one.push_back(std::move(request));
+    result = std::move(executor_->execute_reads(one).front());
+  }
+  if (!result || !result->status.ok()) return std::nullopt;
+  auto* const read = std::get_if<storage::ReadRecordResult>(&result->value);
+  if (read == nullptr || read->left_out != 0) return std::nullopt;
+  return std::move(read->record);
 }
 
 void EventLoop::set_cluster(uint64_t cluster_id) {
@@ -219,7 +227,6 @@ void EventLoop::on_message(pb::Envelope& message) {
 }
 
 void EventLoop::on_command(node::RequestId id, node::Request&& request) {
-  if (auto* info = std::get_if<node::InfoRequest>(&request)) describe_clients(*info);
   if (auto* asked = std::get_if<node::DurabilityRequest>(&request))
     asked->syncs_each_write = config_.durability_sync;
   if (running_) node_->on_command(id, std::move(request), now());

@@ -89,7 +89,8 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   void answer(node::RequestId request, node::Reply reply) override;
   uint64_t random() override { return random_(); }
   void select_clients(NodeId asker, const pb::ClientsOrder& order) override;
-  std::string peek(uint32_t partition, std::string_view key) override;
+  std::optional<std::string> peek(uint32_t partition, std::string_view key, bool may_read) override;
+  void describe_clients(node::InfoRequest& info) const override;
   void set_cluster(uint64_t cluster_id) override;
   void log(node::LogLevel level, std::string_view text) override;
   void stop(node::ExitCode code, std::string_view reason) override;
@@ -102,7 +103,6 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   void on_foreign_call(const Address& caller) override;
   void on_foreign_peer(const Address& peer) override;
   void on_command(node::RequestId id, node::Request&& request) override;
-  void describe_clients(node::InfoRequest& info) const;
   void on_wake();
   void on_timer();
   void on_signal(int number);
@@ -176,7 +176,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   std::unique_ptr<GossipSocket> gossip_;
   std::unique_ptr<ClientPool> clients_;
   std::unique_ptr<node::Node> node_;
-  const storage::BatchExecutor* executor_ = nullptr;
+  storage::BatchExecutor* executor_ = nullptr;
   std::unique_ptr<StorageQueue> storage_;
   LostStore lost_store_;
   StatusBoard board_;

@@ -19,7 +19,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   command.mutable_steps(0)->set_is_resp3(size % 2 == 0);
   node::Key key;
   // Time flies, so that endless loops do not take all of it.
-  node::lua::Sandbox::thread_time_ns = [] {
+  node::thread_time_ns = [] {
     static uint64_t ns = 0;
     return ns += 5'000'000;
   };

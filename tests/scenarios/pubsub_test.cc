@@ -140,8 +140,7 @@ TEST_CASE("scripts: endless ones run beside other requests, and end") {
   story.run_for(milliseconds(100));
   CHECK(story.publish(0, "meanwhile") == 0);
   CHECK_FALSE(has_ended);
-  story.run_for(seconds(1));
-  CHECK(has_ended);
+  CHECK(story.run_until([&] { return has_ended; }, seconds(60)));
 }
 
 TEST_CASE("pubsub: a member that was cut off learns of a subscription afterwards") {

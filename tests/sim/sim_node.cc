@@ -64,6 +64,8 @@ SimNode::SimNode(World world, node::NodeConfig config, DiskConfig disk, PlantedB
                   if (bug_ == PlantedBug::kForgetCeiling) forget_ceiling(result);
                   record(EventKind::kStorage,
                          {reinterpret_cast<const char*>(&result.tag), sizeof(result.tag)});
+                  if (std::holds_alternative<storage::RunJobResult>(result.value))
+                    carried_at_ = world_.queue.now();
                   node_->on_storage_done(std::move(result), now());
                   after_input();
                 }
@@ -404,7 +406,8 @@ void SimNode::submit(storage::StorageRequest request) {
   disk_.submit(std::move(request));
 }
 
-std::string SimNode::peek(uint32_t partition, std::string_view key) {
+std::optional<std::string> SimNode::peek(uint32_t partition, std::string_view key,
+                                         bool /*may_read*/) {
   return disk_.peek(storage::data_key(partition, key));
 }
 

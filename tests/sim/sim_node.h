@@ -133,8 +133,8 @@ class SimNode : public node::Env, public NetworkEndpoint {
   const std::string& last_warning() const { return last_warning_; }
   // When it was last started or resumed.
   Instant awake_since() const { return awake_since_; }
-  // When it last found a record to be large, or had a part of one come or go. Either gives a
-  // request its time anew.
+  // When it last found a record to be large, had a part of one come or go, or ended a job. Each
+  // gives a request its time anew.
   Instant carried_at() const { return carried_at_; }
 
   // REQUIRES: takes_commands().
@@ -164,7 +164,7 @@ class SimNode : public node::Env, public NetworkEndpoint {
   void submit(storage::StorageRequest request) override;
   void answer(node::RequestId id, node::Reply reply) override;
   uint64_t random() override { return random_.next(); }
-  std::string peek(uint32_t partition, std::string_view key) override;
+  std::optional<std::string> peek(uint32_t partition, std::string_view key, bool may_read) override;
   void set_cluster(uint64_t cluster_id) override { cluster_id_ = cluster_id; }
   void log(node::LogLevel level, std::string_view text) override;
   void stop(node::ExitCode code, std::string_view reason) override;

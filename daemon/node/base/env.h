@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "daemon/node/base/channel.h"
@@ -52,9 +53,14 @@ class Env {
   // Answered by Node::on_clients_selected with the same asker. Only called if some daemon of the
   // cluster is given a ClientsRequest.
   virtual void select_clients(NodeId /*asker*/, const pb::ClientsOrder& /*order*/) {}
-  // A small record, if storage has it in memory; else nothing. It may be out of date, so it is only
-  // good for a guess. Also called from jobs.
-  virtual std::string peek(uint32_t /*partition*/, std::string_view /*key*/) { return {}; }
+  // A small record; empty if there is none; nullopt if it is large, or not in memory. It may be out
+  // of date, so it is only good for a guess. Also called from jobs, which may have it read.
+  virtual std::optional<std::string> peek(uint32_t /*partition*/, std::string_view /*key*/,
+                                          bool /*may_read*/) {
+    return std::nullopt;
+  }
+  // Fills in what only the server of the clients knows.
+  virtual void describe_clients(InfoRequest& /*info*/) const {}
 
   // From now on, frames carry this cluster id and frames of other clusters are refused.
   virtual void set_cluster(uint64_t cluster_id) = 0;

@@ -28,11 +28,15 @@ struct Permits {
   Semaphore serving;   // records that other daemons read, until they have pulled them
   Semaphore arrivals;  // all else that is pulled; a write until it is durable
   Semaphore writes;    // in the queue of the disk
+  // These two count scripts: those that pause, and of these the ones with much memory.
+  Semaphore scripts{16};
+  Semaphore large_scripts{1};
 
   // As Semaphore::grant().
   bool grant() {
     bool has_granted = false;
-    for (Semaphore* const one : {&writes, &arrivals, &serving, &repairs, &pages, &records})
+    for (Semaphore* const one :
+         {&writes, &arrivals, &serving, &repairs, &pages, &records, &large_scripts, &scripts})
       has_granted |= one->grant();
     return has_granted;
   }

@@ -265,6 +265,7 @@ struct ScanRequest {
   std::optional<std::string> after{};    // as the last reply says
   std::optional<ValueType> type{};       // of plain values; none: any
   std::optional<Database> database = 0;  // none: all
+  bool leaves_locked = false;            // in ScanReply::locked, so that it waits for no lock
 };
 // KEYS: all keys of this pattern, or an error when they are too many.
 struct KeysRequest {
@@ -272,12 +273,14 @@ struct KeysRequest {
   Level level;
   VisibleKeys visible{};
   Database database = 0;
+  bool leaves_locked = false;  // as in ScanRequest
 };
 // Answered by a ScanReply with one key, or none.
 struct RandomKeyRequest {
   Level level;
   VisibleKeys visible{};
   Database database = 0;
+  bool leaves_locked = false;  // as in ScanRequest
 };
 
 // TORC.HOTKEYS: the keys that this daemon was asked for most in the last second.
@@ -560,7 +563,7 @@ struct ScanReply {
   uint64_t cursor = 0;  // 0 without `after`: that was all
   std::vector<std::string> keys;
   std::optional<std::string> after{};  // a key at the cursor: the scan goes on behind it
-  // Of a page, for the Scanner: they are intents, so only a read tells whether they exist.
+  // Of a page, or if it was asked for: they are intents, so only a read tells whether they exist.
   std::vector<std::string> locked{};
 };
 

@@ -4,6 +4,7 @@
 #include <cassert>
 #include <utility>
 
+#include "daemon/node/coordinator/long_run.h"
 #include "daemon/node/time/expiry_clock.h"
 #include "daemon/node/values/causal_context.h"
 #include "daemon/node/values/causal_write.h"
@@ -50,6 +51,12 @@ Keyspace run_steps(const pb::AtomicCommand& command, std::span<Key> keys, uint64
   keyspace.limits = run.limits;
   keyspace.guess = effort.guess ? &effort.guess : nullptr;
   keyspace.notified.classes = run.notified.classes;
+  if (effort.waiter != nullptr) {
+    // What is lacking outside of steps cannot be waited for, so the run is void already.
+    if (effort.pages.lacks()) return keyspace;
+    keyspace.waiter = effort.waiter;
+    for (Key& key : keys) key.former_type = key.type();
+  }
   reply.outcome = apply(command, keyspace);
   for (KeyEvent event : keyspace.notified.events) {
     event.command = static_cast<uint32_t>(run.outcomes.size());

@@ -17,6 +17,7 @@ namespace torc::node {
 struct Effort {
   PageSet& pages;
   bool may_take_long;
+  LongRun* waiter = nullptr;
   uint64_t work = 0;
   size_t answer_bytes = 0;
   Guess guess{};  // at the keys that a transaction has not named

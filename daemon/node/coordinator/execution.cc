@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "daemon/node/coordinator/long_run.h"
 #include "daemon/node/values/steps.h"
 #include "storage/placed_keys.h"
 
@@ -15,30 +16,48 @@ constexpr size_t kFreePageBytes = 256 << 10;
 // More at once would displace what other commands need from the cache.
 constexpr size_t kCachedPagesMax = 2048;
 constexpr size_t kCopiedBytesAtOnce = 4 << 20;
-// From so many bytes of pages on, work is large.
-constexpr size_t kLargeWorkBytes = 1 << 20;
 // Only pages of large elements, each named on its own, get beyond the other limits.
 constexpr size_t kFetchedBytesMax = kRangeBytesMax + (64 << 20);
+// From so many bytes of pages on, work is large.
+constexpr size_t kLargeWorkBytes = 1 << 20;
+// Likewise after so many waits for a page or a record, or a job of this length.
+constexpr size_t kQuickFetchesMax = 128;
+constexpr Duration kLongJobTime = std::chrono::seconds(1);
+// Then a run goes to another thread, where it can wait for pages.
+constexpr uint32_t kVoidRunsMax = 8;
+// It holds its locks meanwhile, and the waiting takes none of a script's time.
+constexpr std::chrono::seconds kAnswerTimeMax{30};
 
 }  // namespace
 
+Execution::~Execution() {
+  Runtime& runtime = context_.runtime;
+  runtime.jobs.cancel(job_);
+  if (long_run_ == nullptr) return;
+  // On its thread, since it may have much to free. But not from here: the Node may be ending.
+  runtime.inner.at(runtime.now.at, [&runtime, run = long_run_, has_script = has_script_] {
+    runtime.jobs.run(has_script, [run] { run->drop(); }, [](bool) {});
+  });
+}
+
 Task<Execution::End> Execution::go() {
   bool takes_long = false;
-  while (end_ == End::kDone &&
-         (run_.need == Run::Need::kThread || run_.need == Run::Need::kPages)) {
-    takes_long |= run_.need == Run::Need::kThread;
-    Pages wanted = pages_.take_wanted();
-    co_await fetch(wanted, pages_.bytes() + wanted.size() * run_.limits.page_bytes,
-                   wanted.size() <= kCachedPagesMax);
+  for (uint32_t void_runs = 1;
+       end_ == End::kDone && (run_.need == Run::Need::kThread || run_.need == Run::Need::kPages);
+       ++void_runs) {
+    const bool may_repeat = void_runs < kVoidRunsMax || !may_wait(commands_);
+    takes_long |= run_.need == Run::Need::kThread || !may_repeat;
+    co_await fetch_wanted(pages_);
     if (end_ != End::kDone) break;
-    for (PageSet::Page& page : wanted) pages_.add(page.id, std::move(page.bytes));
     pages_.prepare(context_.runtime.env.random());
     if (takes_long) {
-      co_await run_on_thread();
+      co_await run_on_thread(may_repeat);
     } else {
       run_.run(commands_, pages_, false);
     }
   }
+  place_ = {};
+  large_place_ = {};
   if (end_ != End::kDone || run_.need != Run::Need::kNothing || run_.error) co_return end_;
   Pages changed = pages_.take_changes();
   const bool caches = changed.size() <= kCachedPagesMax;
@@ -49,36 +68,131 @@ Task<Execution::End> Execution::go() {
 }
 
 Instant Execution::extended_until() const {
-  if (moved_bytes_ < kLargeWorkBytes) return {};
-  // A run ends by its limit of work, and a permit comes when other work has ended.
-  const bool is_going_on = job_ != 0 || permit_.is_waiting();
+  const bool is_running = job_ != 0 && long_run_->has_begun;
+  if (moved_bytes_ < kLargeWorkBytes && !is_running) return {};
+  // A run ends by its limits, a question by its own, and a permit comes when other work has ended.
+  const bool is_going_on = job_ != 0 || awaits_answer_ || permit_.is_waiting() ||
+                           place_.is_waiting() || large_place_.is_waiting();
   return (is_going_on ? context_.runtime.now.at : moved_at_) +
          request_timeout(*context_.cluster.view);
 }
 
-Task<> Execution::run_on_thread() {
-  struct Job {
-    std::vector<Command> commands;
-    Run run;
-    PageSet pages;
-  };
-  pages_.share(context_.page_cache);
-  const auto job = std::make_shared<Job>(std::vector(commands_.begin(), commands_.end()),
-                                         std::move(run_), std::move(pages_));
-  const bool runs_script = std::ranges::any_of(commands_, [](const Command& command) {
+// ---- A long run
+
+Task<> Execution::run_on_thread(bool may_repeat) {
+  using Wish = LongRun::Wish;
+  Semaphore& places = context_.runtime.permits.scripts;
+  has_script_ = std::ranges::any_of(commands_, [](const Command& command) {
     return command.steps() != nullptr && has_script(*command.steps());
   });
+  pages_.share(context_.page_cache);
+  long_run_ = std::make_shared<LongRun>(commands_, std::move(run_), std::move(pages_));
+  long_run_->has_room = large_place_.bytes() != 0;  // from a run that was void
+  co_await run_job(&LongRun::resume);
+  while (end_ == End::kDone && long_run_->wish != Wish::kNothing) {
+    // The first turn needs no place, so a short script never waits for long ones to end.
+    if (has_script_ && place_.bytes() == 0) {
+      const bool must_begin_again = !places.has_room(1, connection_);
+      const bool needs_place = !must_begin_again || !may_repeat || long_run_->wish != Wish::kPages;
+      if (must_begin_again) co_await run_job(&LongRun::drop);
+      if (needs_place && end_ == End::kDone) co_await take_place(places, place_);
+      if (must_begin_again) break;
+    }
+    co_await fulfil_wish();
+    if (end_ == End::kDone) co_await run_job(&LongRun::resume);
+  }
+  if (end_ != End::kDone) co_return;
+  run_ = std::move(long_run_->run);
+  pages_ = std::move(long_run_->pages);
+  long_run_.reset();
+}
+
+Task<> Execution::run_job(void (LongRun::*function)()) {
+  const Instant began = context_.runtime.now.at;
   job_ = context_.runtime.jobs.run(
-      runs_script, [job] { job->run.run(job->commands, job->pages, true); },
-      [this](bool has_run) {
+      has_script_, [run = long_run_, function] { (*run.*function)(); },
+      [this, began](bool has_run) {
         job_ = 0;
         if (!has_run) end_ = End::kBusy;
+        note_progress(context_.runtime.now.at - began > kLongJobTime ? kLargeWorkBytes : 0);
         signal_.raise();
       });
   while (job_ != 0) co_await signal_;
-  run_ = std::move(job->run);
-  pages_ = std::move(job->pages);
+}
+
+Task<> Execution::fulfil_wish() {
+  using Wish = LongRun::Wish;
+  const Wish wish = long_run_->wish;
+  const bool is_fetch = wish == Wish::kPages || wish == Wish::kRecord;
+  note_progress(is_fetch ? kLargeWorkBytes / kQuickFetchesMax : kLargeWorkBytes);
+  if (wish == Wish::kPages) co_await fetch_wanted(long_run_->pages);
+  if (wish == Wish::kRecord) co_await read_guess();
+  if (wish == Wish::kAnswer) co_await answer_question();
+  if (wish != Wish::kRoom) co_return;
+  co_await take_place(context_.runtime.permits.large_scripts, large_place_);
+  long_run_->has_room = true;
+}
+
+Task<> Execution::take_place(Semaphore& places, Permit& place) {
+  if (places.acquire(place, 1, connection_, [this] { signal_.raise(); })) co_return;
+  permit_ = {};  // the script that has the place may need it
+  note_progress(kLargeWorkBytes);
+  while (place.is_waiting()) co_await signal_;
   note_progress(0);
+}
+
+// It waits for no lock, since the batch checks the guess under its own.
+Task<> Execution::read_guess() {
+  Rounds rounds(context_);
+  rounds.rows.emplace_back(context_.links, long_run_->key).payer = Row::Payer::kNobody;
+  long_run_->record.clear();
+  const auto judge = [&](Row& row, News news) {
+    if (news == News::kFailed) return fail(rounds, *row.error);
+    if (news != News::kEnough) return rounds.close(row);
+    const Copy& copy = row.copies.newest(row.round.compared());
+    if (!copy.is_whole()) return rounds.fetch(row, copy);
+    long_run_->record = copy.record;
+    rounds.close(row);
+  };
+  co_await rounds.each([&](Row& row) { rounds.ask(row); }, judge);
+}
+
+Task<> Execution::answer_question() {
+  // The answer would lack what the commands before it have written. Each then goes on alone.
+  if (!long_run_->run.outcomes.empty())
+    co_return fail({ErrorReply::kUnavailable, "nothing has happened: it has to run alone"});
+  if (answer_time_ > kAnswerTimeMax) {
+    co_return fail({ErrorReply::kTooBig, "its calls of KEYS, SCAN and their kin take more than " +
+                                             std::to_string(kAnswerTimeMax.count()) +
+                                             " s, and nothing is written"});
+  }
+  Runtime& runtime = context_.runtime;
+  const Instant began = runtime.now.at;
+  Reply& answer = long_run_->run.answers.back().reply;
+  const auto self = std::make_shared<Execution*>(this);
+  runtime.inner.ask(std::move(long_run_->question), {},
+                    [waiting = std::weak_ptr(self), &answer](Reply& reply) {
+                      const auto execution = waiting.lock();
+                      if (execution == nullptr) return;
+                      answer = std::move(reply);
+                      (*execution)->awaits_answer_ = false;
+                      (*execution)->note_progress(0);
+                      (*execution)->signal_.raise();
+                    });
+  for (awaits_answer_ = true; awaits_answer_;) co_await signal_;
+  answer_time_ += runtime.now.at - began;
+  if (const auto* const error = std::get_if<ErrorReply>(&answer)) fail(*error);
+}
+
+// ---- Pages
+
+Task<> Execution::fetch_wanted(PageSet& set) {
+  Pages wanted = set.take_wanted();
+  fetched_bytes_ = set.bytes();
+  co_await fetch(wanted, set.bytes() + wanted.size() * context_.runtime.config.tree.page_bytes,
+                 wanted.size() <= kCachedPagesMax);
+  if (end_ != End::kDone) co_return;
+  for (PageSet::Page& page : wanted) set.add(page.id, std::move(page.bytes));
 }
 
 Task<> Execution::copy(PageSet::TreeCopy tree) {
@@ -88,6 +202,7 @@ Task<> Execution::copy(PageSet::TreeCopy tree) {
     for (const storage::PageId& id : next.pages) pages.push_back({tree.from, id});
     permit_ = {};  // others have a turn in between
     pages_ = PageSet();
+    fetched_bytes_ = 0;
     co_await fetch(pages, next.bytes, false);
     if (end_ != End::kDone) co_return;
     for (PageSet::Page& page : pages) {
@@ -108,7 +223,6 @@ Task<> Execution::fetch(Pages& pages, size_t bytes, bool caches) {
                                            [this] { signal_.raise(); });
     while (permit_.is_waiting()) co_await signal_;
   }
-  fetched_bytes_ = 0;
   for (PageSet::Page& page : pages) {
     page.bytes = context_.page_cache->find(page.id);
     note_progress(page.bytes != nullptr ? page.bytes->size() : 0);
@@ -143,7 +257,7 @@ Task<> Execution::read(Pages& pages, Level level, bool caches) {
     }
     row.copies.clear();
     rounds.close(row);
-    if (pages_.bytes() + fetched_bytes_ <= kFetchedBytesMax) return;
+    if (fetched_bytes_ <= kFetchedBytesMax) return;
     fail(rounds,
          {ErrorReply::kTooBig, "it would read more than " + std::to_string(kFetchedBytesMax >> 20) +
                                    " MiB of elements: name fewer at once"});
@@ -154,10 +268,13 @@ Task<> Execution::read(Pages& pages, Level level, bool caches) {
 Task<> Execution::store(Pages pages, bool caches) {
   Rounds rounds(context_);
   add_rows(rounds, pages);
-  const KeyRun* root = run_.keys.data();
+  auto root = run_.keys.begin();
   const auto begin = [&](Row& row) {
     const PageSet::Page& page = pages[rounds.index_of(row)];
-    if (root->name != page.key) root = &*std::ranges::find(run_.keys, page.key, &KeyRun::name);
+    // They come in the order of the keys, a few times over.
+    while (root->name != page.key) {
+      if (++root == run_.keys.end()) root = run_.keys.begin();
+    }
     storage::RecordView record{.version = root->ballot, .tombstone = !page.bytes};
     if (page.bytes != nullptr) record.value = *page.bytes;
     if (page.bytes != nullptr && caches) context_.page_cache->add(page.id, page.bytes);
@@ -190,9 +307,13 @@ void Execution::note_progress(size_t bytes) {
   moved_at_ = context_.runtime.now.at;
 }
 
-void Execution::fail(Rounds& rounds, ErrorReply error) {
+void Execution::fail(ErrorReply error) {
   run_.error = as_refusal(std::move(error));
   end_ = End::kFailed;
+}
+
+void Execution::fail(Rounds& rounds, ErrorReply error) {
+  fail(std::move(error));
   rounds.truncate(0);
 }
 

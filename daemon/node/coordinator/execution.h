@@ -1,9 +1,10 @@
-// Execution: repeats a run until it has the pages that it needs, on another thread if it takes
-// long, and then stores the pages that it has made or copies. For a batch whose first run was not
-// enough.
+// Execution: repeats a short run until it has the pages that it needs, fetches what a long one
+// waits for, and then stores the pages that the run has made or copies. For a batch whose first run
+// was not enough.
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <vector>
 
@@ -30,7 +31,7 @@ class Execution {
         run_(run),
         pages_(std::move(pages)) {}
   // The run is then of no use, since another thread may have it.
-  ~Execution() { context_.runtime.jobs.cancel(job_); }
+  ~Execution();
 
   // Whether one has to follow a first run.
   static bool is_needed(const Run& run, const PageSet& pages) {
@@ -38,13 +39,20 @@ class Execution {
            (run.need == Run::Need::kNothing && !run.error && pages.has_changes());
   }
   Task<End> go();
-  // The deadline of large work begins anew with each page; else it is zero.
+  // The deadline of large work begins anew with each page or turn; else it is zero.
   Instant extended_until() const;
 
  private:
   using Pages = std::vector<PageSet::Page>;
 
-  Task<> run_on_thread();
+  // `may_repeat`: it has not been void so often that it must be able to pause.
+  Task<> run_on_thread(bool may_repeat);
+  Task<> run_job(void (LongRun::*function)());
+  Task<> fulfil_wish();
+  Task<> take_place(Semaphore& places, Permit& place);
+  Task<> read_guess();
+  Task<> answer_question();
+  Task<> fetch_wanted(PageSet& set);
   Task<> copy(PageSet::TreeCopy tree);
   // Fills in their bytes, under a permit for so many.
   Task<> fetch(Pages& pages, size_t bytes, bool caches);
@@ -52,6 +60,7 @@ class Execution {
   Task<> store(Pages pages, bool caches);
   void add_rows(Rounds& rounds, const Pages& pages) const;
   void note_progress(size_t bytes);
+  void fail(ErrorReply error);
   void fail(Rounds& rounds, ErrorReply error);
 
   CoordinatorContext& context_;
@@ -62,8 +71,14 @@ class Execution {
   End end_ = End::kDone;
   Signal signal_{context_.scheduler};
   Jobs::Id job_ = 0;
-  Permit permit_;
-  size_t fetched_bytes_ = 0;  // and not yet added to `pages_`
+  std::shared_ptr<LongRun> long_run_;  // it has the run and the pages meanwhile
+  bool has_script_ = false;
+  Permit permit_;       // for pages
+  Permit place_;        // of a script that pauses
+  Permit large_place_;  // and has much memory
+  bool awaits_answer_ = false;
+  Duration answer_time_{};    // of all its questions
+  size_t fetched_bytes_ = 0;  // with those that the run has
   size_t moved_bytes_ = 0;
   Instant moved_at_{};
 };

@@ -68,6 +68,7 @@ std::optional<std::string_view> PageSet::find(std::string_view key, const storag
     ++used_;
     if (page.bytes == nullptr) wanted_.push_back({std::string(key), id});
   }
+  if (page.bytes == nullptr && waiter_ != nullptr) waiter_->await_pages();
   if (page.bytes == nullptr) return std::nullopt;
   return *page.bytes;
 }
@@ -114,7 +115,7 @@ void PageSet::prepare(uint64_t generation) {
   lacks_generation_ = false;
   made_.clear();
   copies_.clear();
-  used_ = 0;
+  used_ = marked_ = 0;
   ++run_;
 }
 

@@ -14,6 +14,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "daemon/node/values/waiter.h"
 #include "storage/tree/page_walk.h"
 #include "storage/tree/pages.h"
 
@@ -84,7 +85,9 @@ class PageSet final : public storage::PageSource {
   std::optional<std::string> copy(std::string_view from, std::string_view to,
                                   std::string_view root);
 
-  Mark mark() const { return {used_, wanted_.size()}; }
+  // A command begins.
+  Mark mark() { return {marked_ = used_, wanted_.size()}; }
+  bool has_used_too_many() const { return used_ - marked_ > kUsedMax; }
   // Whether the run has used too many pages since; then it wants none of these any more.
   bool refuses_since(const Mark& mark);
   // The run is to take no further command.
@@ -92,9 +95,11 @@ class PageSet final : public storage::PageSource {
 
   // The run is void, and is to be repeated when the wanted pages are here.
   bool lacks() const { return !wanted_.empty() || lacks_generation_; }
+  // From now on find() has it wait for a page that is not here; null: it does not.
+  void await_each(Waiter* waiter) { waiter_ = waiter; }
   bool has_changes() const { return !changed_.empty() || !made_.empty() || !copies_.empty(); }
 
-  // ---- Between two runs
+  // ---- Between two runs, or while one waits
 
   // `generation` is a random number.
   void prepare(uint64_t generation);
@@ -117,7 +122,9 @@ class PageSet final : public storage::PageSource {
   std::map<storage::PageId, Known> pages_;
   uint32_t run_ = 1;
   size_t used_ = 0;  // in this run, but for those that only the cache holds
+  size_t marked_ = 0;
   size_t bytes_ = 0;
+  Waiter* waiter_ = nullptr;
   std::vector<Page> wanted_;
   std::map<std::string, std::string, std::less<>> roots_;  // after their checkpoints, by key
   std::vector<Page> changed_;                              // by these

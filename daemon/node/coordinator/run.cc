@@ -78,7 +78,8 @@ void Run::take_one_time(std::optional<uint64_t> now_ms) {
   }
 }
 
-void Run::run(std::span<const Command> commands, PageSet& pages, bool may_take_long) {
+void Run::run(std::span<const Command> commands, PageSet& pages, bool may_take_long,
+              LongRun* waiter) {
   need = Need::kNothing;
   outcomes.clear();
   outcomes.reserve(commands.size());
@@ -99,7 +100,7 @@ void Run::run(std::span<const Command> commands, PageSet& pages, bool may_take_l
       attach_notifications(commands, *this);
     return;
   }
-  Effort effort{pages, may_take_long};
+  Effort effort{pages, may_take_long, waiter};
   std::vector<Draft> drafts;
   drafts.reserve(keys.size());
   for (KeyRun& key : keys) drafts.emplace_back(key, effort, *this);

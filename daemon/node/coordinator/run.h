@@ -66,6 +66,8 @@ struct Trial {
   uint64_t past_ms = 0;
 };
 
+class LongRun;
+
 struct Run {
   // What it lacks. Then it is void, and is done again when that is there.
   enum class Need : uint8_t { kNothing, kValue, kTime, kThread, kPages, kKeys };
@@ -84,8 +86,15 @@ struct Run {
   EventList notified{};             // its classes are given
   // Of each transaction: the keys that it has used in some run without having named them.
   std::vector<std::set<std::string, std::less<>>> unnamed{};
-  std::function<std::string(std::string_view key)> peek{};  // as in Env, for such keys
+  uint32_t guessing_runs = 0;  // that have found new ones
+  // As in Env, for such keys.
+  std::function<std::optional<std::string>(std::string_view key, bool may_read)> peek{};
   std::unique_ptr<Trial> trial{};
+  struct Answer {
+    std::string words{};
+    Reply reply{};
+  };
+  std::vector<Answer> answers{};  // to the questions of its steps, in their order
 
   Need need = Need::kNothing;
   std::vector<Outcome> outcomes{};    // of the first commands; of all unless it may stop early
@@ -97,7 +106,8 @@ struct Run {
   // With more keys it stays, unless one of them has expired since.
   void take_one_time(std::optional<uint64_t> now_ms);
   // It can be repeated. `may_take_long`: it is not on the thread of the Node.
-  void run(std::span<const Command> commands, PageSet& pages, bool may_take_long);
+  void run(std::span<const Command> commands, PageSet& pages, bool may_take_long,
+           LongRun* waiter = nullptr);
 
   bool notifies_expiry = false;
   uint64_t past_ms = 0;  // that one time, as in KeyRun

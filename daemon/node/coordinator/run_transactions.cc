@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "daemon/node/coordinator/long_run.h"
 #include "daemon/node/values/steps.h"
 #include "storage/intent.h"
 
@@ -11,13 +12,14 @@ namespace {
 
 using Need = Run::Need;
 
-// An intent is likely to commit. The pages of a root that is out of date may be gone.
-AtomicState state_of_peek(std::string_view key, std::string_view encoded, uint64_t past_ms) {
+// An intent is likely to commit.
+AtomicState state_of_peek(std::string_view key, std::string_view encoded, uint64_t past_ms,
+                          bool takes_root) {
   storage::RecordView record = storage::RecordView::parse(encoded).value_or(storage::RecordView());
   std::string bytes;
   if (!record.lock.empty()) record = storage::resolved(key, record, "", bytes);
   if (record.tombstone || !record.is_live(past_ms) ||
-      (storage::is_collection(record.type) && storage::is_root(record.value))) {
+      (!takes_root && storage::is_collection(record.type) && storage::is_root(record.value))) {
     return {};
   }
   return {std::string(record.value), record.expiry_ms, record.type};
@@ -45,6 +47,7 @@ class Transactions {
     if (is_void()) return;
     if (guessed_.empty() && can_count_) return make_intents();
     run_.need = Need::kKeys;
+    ++run_.guessing_runs;
     if (can_count_) keep_trial();
   }
 
@@ -116,13 +119,34 @@ class Transactions {
           keys_[*place].state.value.transform(&std::string::size).value_or(0) / kBytesPerWork;
       return keys_[*place].state;
     }
-    auto at = guessed_.find(name);
-    if (at == guessed_.end()) {
-      const std::string record = peeked_bytes_ < kPeekedBytesMax ? run_.peek(name) : "";
-      peeked_bytes_ += record.size();
-      at = guessed_.emplace(name, Trial::Change{state_of_peek(name, record, run_.past_ms)}).first;
-    }
+    auto at = guessed_.lower_bound(name);
+    if (at == guessed_.end() || at->first != name)
+      at = guessed_.emplace_hint(at, name, Trial::Change{first_guess(name)});
     return at->second.after.value_or(at->second.before);
+  }
+
+  // At first it takes what is at hand, and the keys are then asked for all at once. If that keeps
+  // leading to further keys, it follows a chain, and waits for the record of each. At last it does
+  // not trust this daemon's copies either.
+  AtomicState first_guess(std::string_view name) {
+    constexpr uint32_t kHastyRunsMax = 2;
+    constexpr uint32_t kTrustingRunsMax = 4;
+    constexpr size_t kQuickBytesMax = 4 << 20;
+    const bool is_patient = run_.guessing_runs >= kHastyRunsMax;
+    std::string record;
+    if (effort_.waiter != nullptr) {
+      if (peeked_bytes_ <= TransactionRequest::kBytesMax)
+        record =
+            effort_.waiter->await_record(name, run_.guessing_runs < kTrustingRunsMax, is_patient);
+    } else if (is_patient && !effort_.may_take_long) {
+      run_.need = Need::kThread;
+    } else if (peeked_bytes_ < kQuickBytesMax) {
+      record = run_.peek(name, false).value_or("");
+    }
+    // The pages of a root that is out of date may be gone.
+    AtomicState state = state_of_peek(name, record, run_.past_ms, is_patient);
+    peeked_bytes_ += state.value ? state.value->size() : 0;
+    return state;
   }
 
   void take_unnamed(Keyspace& keyspace, const pb::AtomicOutcome& outcome,
@@ -138,8 +162,10 @@ class Transactions {
       keys_[place].state = {};
       keys_[place].copied_from.reset();
     }
-    for (auto& [name, key] : keyspace.lacking) {
-      unnamed.insert(name);
+    // One by one, since a million take much memory.
+    for (auto& lacking = keyspace.lacking; !lacking.empty(); lacking.erase(lacking.begin())) {
+      auto& [name, key] = *lacking.begin();
+      unnamed.insert(unnamed.end(), name);
       can_count_ &= !is_copy(key);
       if (!key.is_written || is_undone || !can_count_) continue;
       if (const std::optional<size_t> place = place_of(name)) {
@@ -223,8 +249,6 @@ class Transactions {
     }
     return bytes <= kBytesMax;
   }
-
-  static constexpr size_t kPeekedBytesMax = 4 << 20;
 
   std::span<Draft> drafts_;
   Effort& effort_;

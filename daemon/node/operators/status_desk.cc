@@ -24,8 +24,7 @@ void StatusDesk::start() {
 
 bool StatusDesk::has_room_for(RequestId id) {
   if (running() < kOperationsMax) return true;
-  runtime_.env.answer(id,
-                      ErrorReply{ErrorReply::kUnavailable, "too many status requests are running"});
+  runtime_.reply(id, ErrorReply{ErrorReply::kUnavailable, "too many status requests are running"});
   return false;
 }
 
@@ -77,9 +76,9 @@ void StatusDesk::end_report(Kind kind, const std::vector<Client>& clients,
       client.sink(tally);
     } else if (tally) {
       const auto keys = static_cast<int64_t>(tally->of(client.database).keys);
-      runtime_.env.answer(client.id, IntegerReply{keys});
+      runtime_.reply(client.id, IntegerReply{keys});
     } else {
-      runtime_.env.answer(client.id, without_tally);
+      runtime_.reply(client.id, Reply(without_tally));
     }
   }
 }

@@ -25,6 +25,7 @@ struct KeySample {
   Instant deadline;
   bool has_wrapped = false;
   std::set<std::string> keys{};
+  std::set<std::string> locked{};  // of these
 };
 
 void extend_sample(Runtime& runtime, const std::shared_ptr<KeySample>& sample) {
@@ -34,6 +35,8 @@ void extend_sample(Runtime& runtime, const std::shared_ptr<KeySample>& sample) {
     if (scan == nullptr && keys.empty()) return runtime.reply(sample->client, std::move(reply));
     if (scan != nullptr) {
       keys.insert_range(scan->keys);
+      keys.insert_range(scan->locked);
+      sample->locked.insert_range(scan->locked);
       const bool is_round =
           sample->has_wrapped && (scan->cursor == 0 || scan->cursor >= sample->first_cursor);
       const bool is_late =
@@ -54,7 +57,8 @@ void extend_sample(Runtime& runtime, const std::shared_ptr<KeySample>& sample) {
     ScanReply chosen;
     if (!keys.empty()) {
       const auto place = static_cast<std::ptrdiff_t>(runtime.env.random() % keys.size());
-      chosen.keys.push_back(*std::next(keys.begin(), place));
+      const std::string& key = *std::next(keys.begin(), place);
+      (sample->locked.contains(key) ? chosen.locked : chosen.keys).push_back(key);
     }
     runtime.reply(sample->client, std::move(chosen));
   });
@@ -69,7 +73,8 @@ void answer_random_key(Runtime& runtime, const ClusterState& cluster, RequestId 
                     .count = kSampleKeys,
                     .level = request.level,
                     .visible = std::move(request.visible),
-                    .database = request.database};
+                    .database = request.database,
+                    .leaves_locked = request.leaves_locked};
   const Instant now = runtime.now.at;
   extend_sample(runtime, std::make_shared<KeySample>(client, std::move(first), cursor, now,
                                                      now + request_timeout(*cluster.view)));

@@ -52,6 +52,7 @@ void Scanner::on_scan(RequestId id, ScanRequest request) {
        .database = request.database,
        .visible = std::move(request.visible),
        .is_exhaustive = request.is_exhaustive,
+       .leaves_locked = request.leaves_locked,
        .begin = request.cursor,
        .cursor = request.cursor,
        .after = std::move(request.after),
@@ -66,6 +67,7 @@ void Scanner::on_keys(RequestId id, KeysRequest request) {
        .level = request.level,
        .database = request.database,
        .visible = std::move(request.visible),
+       .leaves_locked = request.leaves_locked,
        .batch = kPartitionsAtOnce});
 }
 
@@ -284,8 +286,9 @@ Scanner::Next Scanner::finish(Call& call, Reply reply) {
   found_bytes_ -= call.found_bytes;
   if (call.cursor > call.begin && call.wanted == ValueKind::kAny && !call.type)
     spacing_[call.database] = (call.cursor - call.begin) / std::max(call.looked_at, 1u);
-  if (auto* const found = std::get_if<ScanReply>(&reply);
-      found != nullptr && !call.locked.empty()) {
+  auto* const found = std::get_if<ScanReply>(&reply);
+  if (found != nullptr && call.leaves_locked) found->locked = std::exchange(call.locked, {});
+  if (found != nullptr && !call.locked.empty()) {
     answer_with_locked(runtime_, call.client, std::move(*found), call.locked, call.type);
   } else {
     runtime_.reply(call.client, std::move(reply));

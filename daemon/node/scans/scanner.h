@@ -67,6 +67,7 @@ class Scanner final : public Part {
     std::optional<Database> database{};
     VisibleKeys visible{};
     bool is_exhaustive = false;
+    bool leaves_locked = false;
     // Its level is above a majority, so it can wait for a silent owner. Such calls leave half of
     // the pages to others.
     bool is_strict = false;

@@ -21,9 +21,8 @@ bool is_in_scripts_of_redis(std::string_view command) {
   // Those without the flag "noscript" in its answer to COMMAND.
   // clang-format off
   constexpr auto kNames = std::to_array<std::string_view>({
-      "ASKING", "CLUSTER", "COMMAND", "DBSIZE", "FLUSHALL", "FLUSHDB", "INFO", "KEYS", "LASTSAVE",
-      "LOLWUT", "MIGRATE", "PFDEBUG", "PFSELFTEST", "PUBSUB", "RANDOMKEY", "READONLY", "READWRITE",
-      "SCAN", "SLOWLOG", "SWAPDB"});
+      "ASKING", "CLUSTER", "COMMAND", "FLUSHALL", "FLUSHDB", "LASTSAVE", "LOLWUT", "MIGRATE",
+      "PFDEBUG", "PFSELFTEST", "READONLY", "READWRITE", "SLOWLOG", "SWAPDB"});
   // clang-format on
   return std::ranges::any_of(
       kNames, [command](std::string_view name) { return equals_word(command, name); });

@@ -285,7 +285,9 @@ const ValueCommand* find_value_command(std::string_view name) {
   return find_by_name(value_commands(), name);
 }
 
-std::string run_call(const ValueCommand& command, const Arguments& arguments, Caller& caller,
+namespace {
+
+std::string try_call(const ValueCommand& command, const Arguments& arguments, Caller& caller,
                      Keyspace& keyspace, std::string& out) {
   Call call(arguments, caller, keyspace, out);
   const size_t notified = keyspace.notified.events.size();
@@ -305,6 +307,27 @@ std::string run_call(const ValueCommand& command, const Arguments& arguments, Ca
     }
   }
   return call.take_error();
+}
+
+}  // namespace
+
+std::string run_call(const ValueCommand& command, const Arguments& arguments, Caller& caller,
+                     Keyspace& keyspace, std::string& out) {
+  Waiter* const waiter = keyspace.lacks_pages ? nullptr : keyspace.waiter;
+  if (waiter == nullptr) return try_call(command, arguments, caller, keyspace, out);
+  // A read names all the pages that it can, and is tried again when they are here. A write may have
+  // changed one key before it lacks a page of another, so it waits for each.
+  const uint64_t random = caller.random;
+  const size_t notified = keyspace.notified.events.size();
+  for (;;) {
+    waiter->await_each_page(!command.reads());
+    std::string error = try_call(command, arguments, caller, keyspace, out);
+    waiter->await_each_page(false);
+    if (!keyspace.lacks_pages || !command.reads() || !waiter->await_pages()) return error;
+    keyspace.lacks_pages = false;
+    keyspace.notified.events.resize(notified);
+    caller.random = random;
+  }
 }
 
 }  // namespace torc::node

@@ -14,6 +14,7 @@
 
 #include "daemon/node/base/request.h"
 #include "daemon/node/values/key_events.h"
+#include "daemon/node/values/waiter.h"
 #include "storage/tree/pages.h"
 
 namespace torc::node {
@@ -30,8 +31,8 @@ constexpr size_t kListingBytesMax = 128 << 20;
 constexpr const char* kListsTooMuch =
     "TOOBIG the answers have more than 128 MiB together: read the collection in parts";
 
-// Work is counted in instructions of Lua, and all else by about how long it takes. A script ends
-// at this much, a tenth of a second or so, and a batch takes no further command.
+// Work is counted in instructions of Lua, and all else by about how long it takes. At this much, a
+// tenth of a second or so, a batch takes no further command, and a script ends that has no clock.
 constexpr uint64_t kWorkMax = 25'000'000;
 // More does not run on the thread of the Node: a few milliseconds.
 constexpr uint64_t kQuickWorkMax = kWorkMax / 100;
@@ -69,7 +70,12 @@ struct Key {
   uint64_t stamp = 0;
   bool is_read = false;
   bool is_tracked = false;
+  std::optional<ValueType> former_type{};  // before the steps; only in a run with a Waiter
 
+  // None: there is no such key.
+  std::optional<ValueType> type() const {
+    return state.value ? std::optional(state.type) : std::nullopt;
+  }
   std::string_view key_of_pages() const { return copied_from.value_or(name); }
 };
 
@@ -103,13 +109,19 @@ struct Keyspace {
   bool lists_used_keys = false;  // as the command asks
   // Likewise these keys, which stand here as `guess` has them, or else as absent (other_keys.h).
   std::map<std::string, Key, std::less<>> lacking{};
+  size_t lacking_name_bytes = 0;
+  size_t guessed_bytes = 0;  // of their values
   const Guess* guess = nullptr;
+  Waiter* waiter = nullptr;  // null: nothing can be waited for
 
   size_t answer_bytes() const { return (is_listing ? kListingBytesMax : kOutcomeBytesMax) - room; }
 
   // Null if it is none of these keys.
   Key* find(std::string_view name) {
-    if (keys.size() == 1 && lacking.empty()) return keys.data();
+    return keys.size() == 1 && lacking.empty() ? keys.data() : find_named(name);
+  }
+  // For a name that the steps need not have. REQUIRES: the keys have their names.
+  Key* find_named(std::string_view name) {
     const auto at = std::ranges::lower_bound(keys, name, {}, &Key::name);
     if (at != keys.end() && at->name == name) return &*at;
     const auto other = lacking.find(name);

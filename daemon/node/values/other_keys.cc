@@ -20,16 +20,22 @@ std::string reach_key(Database database, std::string_view name, const Caller& ca
       return "NOPERM this user may not use the key '" + escaped(name, 64) + "'";
   }
   std::string stored = storage::stored_key(database, name);
+  keyspace.work += name.size();
   if (std::ranges::binary_search(keyspace.keys, std::string_view(stored), {}, &Key::name))
     return {};
-  if (keyspace.keys.size() + keyspace.lacking.size() >= TransactionRequest::kKeysMax) {
+  const auto behind = keyspace.lacking.lower_bound(stored);
+  if (behind != keyspace.lacking.end() && behind->first == stored) return {};
+  if (keyspace.keys.size() + keyspace.lacking.size() >= TransactionRequest::kKeysMax ||
+      keyspace.lacking_name_bytes + stored.size() > TransactionRequest::kKeyBytesMax) {
     return "TOOBIG one step can have at most " + std::to_string(TransactionRequest::kKeysMax) +
-           " keys";
+           " keys, of " + std::to_string(TransactionRequest::kKeyBytesMax >> 20) + " MiB together";
   }
-  keyspace.work += name.size();  // which bounds their memory, too
-  const auto [at, is_new] = keyspace.lacking.try_emplace(std::move(stored));
-  at->second.name = at->first;
-  if (is_new && keyspace.guess != nullptr) at->second.state = (*keyspace.guess)(at->first);
+  keyspace.lacking_name_bytes += stored.size();
+  auto& [kept_name, key] = *keyspace.lacking.try_emplace(behind, std::move(stored));
+  key.name = kept_name;
+  if (keyspace.guess != nullptr) key.state = (*keyspace.guess)(key.name);
+  key.former_type = key.type();
+  keyspace.guessed_bytes += key.state.value ? key.state.value->size() : 0;
   return {};
 }
 

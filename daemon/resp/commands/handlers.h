@@ -57,6 +57,7 @@ TORC_HANDLER(mget);
 TORC_HANDLER(mset);
 // value_commands.cc
 TORC_HANDLER(call);
+TORC_HANDLER(queue_question);  // as a step, which sees those before it
 TORC_HANDLER(eval);
 TORC_HANDLER(script);
 // function_commands.cc

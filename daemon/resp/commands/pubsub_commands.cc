@@ -77,6 +77,7 @@ void pubsub(const Arguments& arguments, Connection& connection, Action& action) 
   } else if (arguments.size() > 3) {
     return answer_wrong_arity("pubsub|" + what, action);
   }
+  if (connection.transaction.is_open) return queue_question(arguments, connection, action);
   request(std::move(asked), Rendering::kReply, action);
 }
 

@@ -79,6 +79,7 @@ void flush(const Arguments& arguments, Connection& connection, Action& action) {
 }
 
 void scan(const Arguments& arguments, Connection& connection, Action& action) {
+  if (connection.transaction.is_open) return queue_question(arguments, connection, action);
   begin_scan(arguments, false, connection, action);
 }
 
@@ -99,6 +100,7 @@ void random_key(const Arguments& /*arguments*/, Connection& connection, Action& 
 }
 
 void keys(const Arguments& arguments, Connection& connection, Action& action) {
+  if (connection.transaction.is_open) return queue_question(arguments, connection, action);
   action.kind = Action::Kind::kRequest;
   action.rendering = Rendering::kKeys;
   action.request = node::KeysRequest{std::string(arguments[1]), connection.read_level,

@@ -219,6 +219,11 @@ void call(const Arguments& arguments, Connection& connection, Action& action) {
   request_command(command_of(action), arguments, connection.write_level, connection, action);
 }
 
+void queue_question(const Arguments& arguments, Connection& connection, Action& action) {
+  if (!check_words(arguments, 0, action)) return;
+  request_step({}, node::pack_words(arguments, 0), true, {}, connection, action);
+}
+
 void eval(const Arguments& arguments, Connection& connection, Action& action) {
   constexpr size_t kShaBytes = 40;
   const Command& command = command_of(action);

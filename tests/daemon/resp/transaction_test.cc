@@ -140,7 +140,7 @@ TEST_CASE(
     "transaction: what is no step on given keys is refused by EXEC, and does nothing before") {
   for (const std::string& bytes :
        {command({"FLUSHDB"}), command({"SUBSCRIBE", "c"}), command({"HELLO", "3"}),
-        command({"TORC.GETV", "k"}), command({"KEYS", "*"})}) {
+        command({"TORC.GETV", "k"}), command({"TORC.SCAN", "0"})}) {
     Talk talk;
     talk.say({"MULTI"});
     talk.say({"SET", "k", "v"});

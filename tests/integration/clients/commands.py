@@ -175,7 +175,7 @@ def atomic_messages():
         commands = [["MULTI"], *(["SET", key, "v"] for key in keys), ["PUBLISH", "events", "multi"], ["EXEC"]]
         expect("a watched key has changed", client.all(commands)[-1], None)
         expect("EXEC", client.all(commands)[-1], ["OK"] * len(keys) + [1])
-        client.fails("instructions", "EVAL", "redis.call('PUBLISH', 'events', 'undone') while true do end", len(keys), *keys)
+        client.fails("TOOBIG", "EVAL", "redis.call('PUBLISH', 'events', 'undone') string.rep('x', 2^30)", len(keys), *keys)
         client("EVAL", "redis.call('PUBLISH', 'events', 'script')", len(keys), *keys)
         listener.hears("message", "events", "multi")
         listener.hears("message", "events", "script")
@@ -237,19 +237,15 @@ def restarts():
 
 
 def script_limits():
+    """Each endless script would take 5 s: script_test.cc has more of them."""
     client = Client(2)
     for i, source in enumerate((
-        "while true do end",
-        "while true do pcall(function() while true do end end) end",
-        "pcall(function() while true do end end) return 1",
         "xpcall(function() while true do end end, function() while true do end end) return 1",
-        "while true do redis.pcall('GET', KEYS[1]) end",
         "return #string.rep('x', 2^30)",
         "pcall(string.rep, 'x', 2^30) return 1",
         "local s = 'x' while true do s = s .. s end",
         "local t = {} for i = 1, 1e9 do t[i] = {i} end",
-        "return string.find(('a'):rep(100), ('a*'):rep(20) .. 'b')",
-        "local t = {'x'} for i = 1, 60 do t = {t, t} end return cjson.encode(t)",
+        "table.insert({}, -2^31 + 1, 1)",
     )):
         keys = ["limit:1", "limit:2"][:1 + i % 2]
         writes = "for _, key in ipairs(KEYS) do redis.call('SET', key, 1) end "
@@ -266,7 +262,7 @@ def script_limits():
     client.gets(1, "EVAL", "return 1", 0)
     for other in ("limit:1", "limit:2"):
         for last, start in ((["SETRANGE", other, str(32 * MIB), "x"], "-TOOBIG"),
-                            (["EVAL", "return redis.pcall('KEYS', '*')", "0"], "-ERR the scripts of torc")):
+                            (["EVAL", "return redis.pcall('FLUSHDB')", "0"], "-ERR the scripts of torc")):
             answer = client.all([["MULTI"], ["SET", "limit:1", "1"], ["SET", other, "1"], last, ["EXEC"]])[-1]
             expect(f"the answer to EXEC after {last}", answer[:len(start)], start)
             expect("what it has written", client("EXISTS", "limit:1", "limit:2"), 0)
@@ -288,7 +284,7 @@ def costly_instructions():
     ):
         before = seconds_used()
         client("EVAL", source, 0)
-        expect(f"{source} holds its daemon for less than 1 s", seconds_used() - before < 1, True)
+        expect(f"{source} holds its daemon for less than 6 s", seconds_used() - before < 6, True)
 
 
 def script_walls():

@@ -153,7 +153,7 @@ const Compiled& Compiler::compile(std::string_view script, bool is_library) {
   const size_t bytes =
       kEntryBytes + script.size() + compiled.bytecode.size() + compiled.image.size();
   // The scripts that are still in use come back at the price of one compilation each.
-  if (bytes_ + bytes > kCompiledBytesMax) {
+  if (bytes_ + bytes > bytes_max_) {
     known_.clear();
     bytes_ = 0;
   }

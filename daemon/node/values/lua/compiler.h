@@ -34,7 +34,8 @@ struct Compiled {
 
 class Compiler {
  public:
-  explicit Compiler(Snapshot& snapshot) : snapshot_(snapshot) {}
+  explicit Compiler(Snapshot& snapshot, size_t bytes_max = kCompiledBytesMax)
+      : snapshot_(snapshot), bytes_max_(bytes_max) {}
 
   // Valid until the next call. REQUIRES: the snapshot is not open.
   const Compiled& compile(std::string_view script, bool is_library = false);
@@ -43,6 +44,7 @@ class Compiler {
 
  private:
   Snapshot& snapshot_;
+  const size_t bytes_max_;
   std::map<std::string, Compiled, std::less<>> known_;  // by text
   size_t bytes_ = 0;
   Compiled refused_;  // the last one; time that ran out once may be enough another time

@@ -14,21 +14,26 @@ constexpr size_t kBytesPerLook = 16 << 20;
 constexpr uint64_t kNsPerWork = 20;
 constexpr uint64_t kWorkPerTiming = 20'000;  // of the libraries
 constexpr uint64_t kWorkOfAllocation = 8;
+constexpr uint64_t kScriptNsMax = 5'000'000'000;
+constexpr uint64_t kNsOfTurn = 10'000'000;
 
 constexpr const char* kTooLong =
-    "ERR the script takes more than 25 million instructions or 0.5 s, and nothing is written";
+    "TOOBIG the script takes more than 25 million instructions or 0.5 s, and nothing is written";
+constexpr const char* kOutOfTime =
+    "TOOBIG the script takes more than 5 s of CPU, and nothing is written";
 constexpr const char* kTooLarge =
-    "ERR the script needs more than 64 MiB of memory, and nothing is written";
-static_assert(kWorkMax == 25'000'000 && kNsPerWork == 20 && kMemoryBytesMax == 64 << 20,
+    "TOOBIG the script needs more than 128 MiB of memory, and nothing is written";
+static_assert(kWorkMax == 25'000'000 && kNsPerWork == 20 && kMemoryBytesMax == 128 << 20,
               "as the errors say");
 
 }  // namespace
 
 Sandbox::Sandbox(Snapshot& snapshot, uint64_t& work, uint64_t work_max, uint64_t* random,
-                 void* owner, const Image& image)
+                 void* owner, const Image& image, Waiter* waiter)
     : snapshot_(snapshot),
       work_(work),
-      work_limit_(work + work_max),
+      waiter_(waiter),
+      work_limit_(is_timed() ? UINT64_MAX : work + work_max),
       random_(random),
       owner_(owner),
       bytes_(std::max(snapshot.bytes(), image.size())),
@@ -45,16 +50,39 @@ void Sandbox::look(lua_State* state, lua_Debug* /*where*/) {
 
 bool Sandbox::may_go_on() {
   if (thread_time_ns != nullptr) {
-    const uint64_t now_ns = thread_time_ns();
+    const uint64_t now_ns = thread_time_ns() - (waiter_ != nullptr ? waiter_->waited_ns : 0);
     if (!first_timing_) first_timing_ = Timing{now_ns, work_};
-    work_ = std::max(work_, first_timing_->work + (now_ns - first_timing_->ns) / kNsPerWork);
+    ns_ = now_ns - first_timing_->ns;
+    work_ = std::max(work_, first_timing_->work + ns_ / kNsPerWork);
   }
   timed_at_ = work_;
-  if (work_ > work_limit_ && limit_met_ == nullptr) limit_met_ = kTooLong;
+  if (limit_met_ != nullptr) return false;
+  if (work_ > work_limit_ || ns_ > kScriptNsMax) {
+    limit_met_ = is_timed() ? kOutOfTime : kTooLong;
+  } else if (is_timed() ? ns_ - turn_began_.ns > kNsOfTurn
+                        : waiter_ != nullptr && work_ - turn_began_.work > kWorkOfTurn) {
+    turn_began_ = {ns_, work_};
+    if (!waiter_->await_turn()) limit_met_ = kTooLong;
+  }
   return limit_met_ == nullptr;
 }
 
+bool Sandbox::has_room_for(size_t lua_bytes) const {
+  if (lua_bytes > kMemoryBytesMax) return false;
+  return waiter_ == nullptr || lua_bytes + held_bytes_ <= Waiter::kSmallScriptBytes ||
+         waiter_->await_room();
+}
+
+void Sandbox::hold(size_t bytes) {
+  held_bytes_ = bytes;
+  if (!has_room_for(bytes_)) end_at_limit(kTooLarge);
+}
+
 Sandbox::~Sandbox() {
+  // One that has used all its time is the last of its batch, but leaves work to its transaction.
+  static_assert(2 * kWorkMax < kAllWorkMax);
+  if (is_timed() && first_timing_)
+    work_ = std::min(work_, first_timing_->work + kWorkMax + ns_ / (kScriptNsMax / kWorkMax));
   snapshot_.close();
 }
 
@@ -67,7 +95,7 @@ Sandbox& Sandbox::of(lua_State* state) {
 void* Sandbox::allocate(void* sandbox, void* block, size_t before, size_t after) {
   Sandbox& self = *static_cast<Sandbox*>(sandbox);
   if (after > before) {
-    const bool fits = after <= kMemoryBytesMax && self.bytes_ + after - before <= kMemoryBytesMax;
+    const bool fits = after <= kMemoryBytesMax && self.has_room_for(self.bytes_ + after - before);
     self.work_ += fits ? kWorkOfAllocation + (after - before) / kBytesPerWork : 0;
     if (!fits || self.work_ > self.work_limit_) {
       if (self.limit_met_ == nullptr) self.limit_met_ = fits ? kTooLong : kTooLarge;
@@ -84,6 +112,8 @@ void* Sandbox::allocate(void* sandbox, void* block, size_t before, size_t after)
 }
 
 void Sandbox::charge(uint64_t work) {
+  // No clock could stop it once it has begun.
+  if (work > kAllWorkMax && is_timed()) end_at_limit(kOutOfTime);
   work_ += work;
   if (limit_met_ != nullptr || (work_ - timed_at_ > kWorkPerTiming && !may_go_on()))
     end_at_limit(kTooLong);

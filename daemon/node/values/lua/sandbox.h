@@ -15,21 +15,22 @@
 
 namespace torc::node::lua {
 
-constexpr size_t kMemoryBytesMax = 64 << 20;
+constexpr size_t kMemoryBytesMax = 128 << 20;
+// After so much work other scripts have their turn.
+constexpr uint64_t kWorkOfTurn = 1'000'000;
 constexpr size_t kErrorBytesMax = 4096;
 constexpr const char* kChunkName = "@user_script";
 constexpr const char* kLibraryChunkName = "@user_function";
 
 class Sandbox {
  public:
-  // One instruction can go through a long string or table, so time counts as work, too. The shell
-  // sets this before there is any script; without it, as in the simulator, a run is repeatable.
-  static inline uint64_t (*thread_time_ns)() = nullptr;
-
-  // Adds to `work`, by up to `work_max`. `random` is the state of next_random(). It and `owner` are
-  // for the functions that a script calls.
+  // Adds to `work`, by up to `work_max`. One instruction can go through a long string or table, so
+  // time counts as work, too. With a `waiter` it takes turns, and if there is a clock, only that
+  // limits it. `random` is the state of next_random(). It and `owner` are for the functions that a
+  // script calls.
   Sandbox(Snapshot& snapshot, uint64_t& work, uint64_t work_max = kWorkMax,
-          uint64_t* random = nullptr, void* owner = nullptr, const Image& image = {});
+          uint64_t* random = nullptr, void* owner = nullptr, const Image& image = {},
+          Waiter* waiter = nullptr);
   ~Sandbox();
   Sandbox(const Sandbox&) = delete;
   Sandbox& operator=(const Sandbox&) = delete;
@@ -42,6 +43,8 @@ class Sandbox {
 
   // Raises an error if that is too much, or if a limit was met before.
   void charge(uint64_t work);
+  // Likewise, for all the memory that the script has taken outside Lua.
+  void hold(size_t bytes);
   // Counts the time so far. False: a limit is met.
   bool may_go_on();
   // Also for any other error that Redis cannot give. The first one counts.
@@ -59,6 +62,9 @@ class Sandbox {
   static void look(lua_State* state, lua_Debug* where);
   static void* allocate(void* sandbox, void* block, size_t before, size_t after);
 
+  bool is_timed() const { return waiter_ != nullptr && thread_time_ns != nullptr; }
+  bool has_room_for(size_t lua_bytes) const;
+
   struct Timing {
     uint64_t ns = 0;
     uint64_t work = 0;
@@ -66,12 +72,16 @@ class Sandbox {
 
   Snapshot& snapshot_;
   uint64_t& work_;
+  Waiter* const waiter_;
   const uint64_t work_limit_;
   std::optional<Timing> first_timing_;  // a short script ends without this system call
   uint64_t timed_at_ = work_;           // the work when the time was counted last
+  uint64_t ns_ = 0;                     // from the first timing until then
+  Timing turn_began_{0, work_};
   uint64_t* const random_;
   void* const owner_;
   size_t bytes_;
+  size_t held_bytes_ = 0;
   std::optional<std::span<char>> shielded_input_;
   const char* limit_met_ = nullptr;
   std::string given_error_;  // by end_at_limit()

@@ -1,6 +1,7 @@
 #include "daemon/node/values/lua/script.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -11,6 +12,7 @@
 #include "daemon/node/values/lua/libraries.h"
 #include "daemon/node/values/lua/registration.h"
 #include "daemon/node/values/other_keys.h"
+#include "daemon/node/values/questions.h"
 #include "daemon/node/values/script_record.h"
 
 namespace torc::node {
@@ -65,7 +67,7 @@ class Run {
                 .database = Caller::of(step).database,
                 .is_tracked = step.is_tracked()},
         sandbox_(snapshot, keyspace.work, keyspace.is_hurried ? kQuickWorkMax : kWorkMax,
-                 &caller_.random, this, image) {}
+                 &caller_.random, this, image, keyspace.waiter) {}
 
   pb::StepOutcome run(const Compiled& script) {
     is_read_only_ = script.is_read_only || step_.is_read_only();
@@ -248,6 +250,7 @@ class Run {
     is_command_lacking_ = false;
     refusal_ = take_arguments(state);
     if (refusal_.empty()) refusal_ = run_command({bytes_, spans_});
+    if (keyspace_.waiter != nullptr) check_long_run();
     // The run is void. If it goes on, it names more of the pages that it lacks.
     if (keyspace_.lacks_pages && !refusal_.empty()) {
       refusal_.clear();
@@ -259,6 +262,20 @@ class Run {
     std::string_view resp = answer_;
     refusal_.empty() ? push_reply(state, resp) : push_wrapped(state, "err", refusal_);
     return 1;
+  }
+
+  void check_long_run() {
+    constexpr int64_t kGrownBytesMax = 256 << 20;
+    constexpr size_t kBytesPerKey = 400;
+    if (keyspace_.lacks_pages || (!keyspace_.lacking.empty() && keyspace_.guess == nullptr))
+      sandbox_.end_at_limit("UNAVAILABLE the run is void");
+    if (grown_bytes_ > kGrownBytesMax) {
+      sandbox_.end_at_limit(
+          "TOOBIG the script makes more than 256 MiB of values, and nothing is written");
+    }
+    sandbox_.hold(static_cast<size_t>(std::max<int64_t>(grown_bytes_, 0)) +
+                  keyspace_.lacking.size() * kBytesPerKey + keyspace_.lacking_name_bytes +
+                  keyspace_.guessed_bytes);
   }
 
   // Returns the error, if there is one. Lua raises none in here.
@@ -281,7 +298,9 @@ class Run {
   }
 
   std::string run_command(const Arguments& arguments) {
-    const ValueCommand* const command = find_value_command(arguments[0]);
+    const ValueCommand* command = find_value_command(arguments[0]);
+    const bool is_question = command == nullptr;
+    if (is_question) command = find_question(arguments[0]);
     if (command == nullptr && arguments.size() == 2 && equals_word(arguments[0], "SELECT"))
       return select(arguments);
     is_command_lacking_ = command == nullptr && is_in_scripts_of_redis(arguments[0]);
@@ -294,7 +313,23 @@ class Run {
       return "ERR Wrong number of args calling command from script";
     if (std::string objection = objection_to(*command, arguments); !objection.empty())
       return objection;
-    return run_call(*command, arguments, caller_, keyspace_, answer_);
+    // The work of any other run bounds its memory, too.
+    const bool counts = keyspace_.waiter != nullptr && command->writes();
+    if (counts) grown_bytes_ -= value_bytes(*command, arguments);
+    std::string error = run_call(*command, arguments, caller_, keyspace_, answer_);
+    if (counts) grown_bytes_ += value_bytes(*command, arguments);
+    // The run keeps such an answer.
+    if (is_question) grown_bytes_ += std::ssize(bytes_) + 3 * std::ssize(answer_);
+    return error;
+  }
+
+  int64_t value_bytes(const ValueCommand& command, const Arguments& arguments) {
+    int64_t bytes = 0;
+    for (const size_t i : command.keys_in(arguments)) {
+      const Key* const key = keyspace_.find(storage::stored_key(caller_.database, arguments[i]));
+      if (key != nullptr && key->state.value) bytes += std::ssize(*key->state.value);
+    }
+    return bytes;
   }
 
   // For the rest of this script.
@@ -336,6 +371,7 @@ class Run {
   std::vector<std::string_view> declared_;  // by name
   std::string reply_;
   std::string error_;
+  int64_t grown_bytes_ = 0;  // of the values of its keys
 
   // Of the command that the script has called last.
   std::string bytes_;
@@ -348,15 +384,46 @@ class Run {
 };
 
 // Nothing in here shows in the outcome or the work of a run.
-struct OfThread {
+struct Interpreter {
+  explicit Interpreter(size_t compiled_bytes_max) : compiler(snapshot, compiled_bytes_max) {}
+
   Snapshot snapshot{Run::prepare};
-  Compiler compiler{snapshot};
+  Compiler compiler;
 };
 
-OfThread& of_thread() {
-  thread_local OfThread kept;
-  return kept;
-}
+// An interpreter for one run. A script that pauses keeps its own, and may end on another thread.
+class Loan {
+ public:
+  Loan() {
+    Shelf& shelf = shelf_of_thread();
+    is_first_ = shelf.first != nullptr;
+    lent_ = std::move(is_first_ ? shelf.first : shelf.spare);
+    if (lent_ == nullptr) lent_ = std::make_unique<Interpreter>(kCompiledBytesMax / 8);
+  }
+  ~Loan() {
+    Shelf& shelf = shelf_of_thread();
+    (is_first_ ? shelf.first : shelf.spare) = std::move(lent_);
+  }
+  Loan(const Loan&) = delete;
+  Loan& operator=(const Loan&) = delete;
+
+  Interpreter& operator*() const { return *lent_; }
+
+ private:
+  struct Shelf {
+    std::unique_ptr<Interpreter> first = std::make_unique<Interpreter>(kCompiledBytesMax);
+    std::unique_ptr<Interpreter> spare;
+  };
+
+  // So that the compiler keeps no address of it across a pause.
+  [[gnu::noinline]] static Shelf& shelf_of_thread() {
+    thread_local Shelf shelf;
+    return shelf;
+  }
+
+  std::unique_ptr<Interpreter> lent_;
+  bool is_first_;
+};
 
 }  // namespace
 }  // namespace lua
@@ -367,22 +434,33 @@ pb::StepOutcome run_script(const pb::AtomicStep& step, Keyspace& keyspace) {
     refusal.set_error(step.has_function() ? "ERR Function not found" : kNoScript);
     return refusal;
   }
-  auto& [snapshot, compiler] = lua::of_thread();
+  const lua::Loan loan;
+  auto& [snapshot, compiler] = *loan;
   const lua::Compiled& script = compiler.compile(step.script(), step.has_function());
+  const uint64_t turn = keyspace.work / lua::kWorkOfTurn;
   keyspace.work += script.work;
-  if (script.error.empty()) return lua::Run(snapshot, script.image, step, keyspace).run(script);
-  refusal.set_error(script.error);
-  refusal.set_aborts(script.has_met_limit);
-  return refusal;
+  if (!script.error.empty()) {
+    refusal.set_error(script.error);
+    refusal.set_aborts(script.has_met_limit);
+    return refusal;
+  }
+  pb::StepOutcome outcome = lua::Run(snapshot, script.image, step, keyspace).run(script);
+  // A transaction may have many short ones.
+  if (keyspace.waiter != nullptr && !outcome.aborts() && keyspace.work / lua::kWorkOfTurn != turn &&
+      turn > 0) {
+    keyspace.waiter->await_turn();
+  }
+  return outcome;
 }
 
 std::string flaw_of_script(std::string_view script) {
-  return lua::of_thread().compiler.compile(script).error;
+  return (*lua::Loan()).compiler.compile(script).error;
 }
 
 std::expected<pb::Library, std::string> load_library(std::string_view code, uint64_t& work) {
   if (code.size() > kScriptBytesMax) return std::unexpected("TOOBIG a library can have 1 MiB");
-  auto& [snapshot, compiler] = lua::of_thread();
+  const lua::Loan loan;
+  auto& [snapshot, compiler] = *loan;
   const lua::Compiled& compiled = compiler.compile(code, true);
   work += compiled.work;
   if (!compiled.error.empty()) return std::unexpected(compiled.error);

@@ -30,6 +30,8 @@ TEST_CASE("script: a limit ends it, whatever it catches, and nothing is written"
            "while true do end",
            "while true do pcall(function() while true do end end) end",
            "xpcall(function() while true do end end, function() while true do end end)",
+           "pcall(function() while true do end end) return 1",
+           "while true do redis.pcall('GET', KEYS[1]) end",
            "local s = 'x' while true do s = s .. s end",
            "return pcall(string.rep, 'x', 2^30)",
            "return string.find(string.rep('a', 300), '.-.-.-.-.-b')",
@@ -61,7 +63,7 @@ TEST_CASE("script: an error that Redis cannot give aborts it, and the transactio
            "local s = ('x'):rep(2^10):rep(2^14) redis.pcall('ECHO', s, s, s)",
            "redis.pcall('PUBLISH', '__torc__:members', 'x')",
            "redis.pcall('TTL', KEYS[1])",  // the time is not known
-           "redis.pcall('keys', '*')",
+           "redis.pcall('flushdb')",
            "redis.pcall('MEMORY', 'STATS')",
            "redis.acl_check_cmd('GET', 'k')",
            "cjson.encode_sparse_array(true)",

@@ -1,0 +1,86 @@
+#include "daemon/node/coordinator/long_run.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "daemon/node/values/steps.h"
+
+namespace torc::node {
+namespace {
+
+// The time that this takes does not count against a script.
+template <typename Function>
+void while_waiting(Waiter& waiter, Function function) {
+  const uint64_t began = thread_time_ns != nullptr ? thread_time_ns() : 0;
+  function();
+  if (thread_time_ns != nullptr) waiter.waited_ns += thread_time_ns() - began;
+}
+
+}  // namespace
+
+LongRun::LongRun(std::span<const Command> all_commands, Run first, PageSet first_pages)
+    : commands(all_commands.begin(), all_commands.end()),
+      run(std::move(first)),
+      pages(std::move(first_pages)) {}
+
+void LongRun::resume() {
+  if (!fiber_.is_paused()) questions_ = 0;
+  wish = Wish::kNothing;
+  has_begun = true;
+  fiber_.resume();
+}
+
+void LongRun::drop() {
+  if (!fiber_.is_paused()) return;
+  is_dropped_ = true;
+  resume();
+  is_dropped_ = false;
+  run.need = Run::Need::kThread;
+  run.error.reset();
+  run.trial.reset();
+}
+
+bool LongRun::await(Wish wanted) {
+  if (is_dropped_) return false;
+  wish = wanted;
+  while_waiting(*this, [this] { fiber_.pause(); });
+  return !is_dropped_;
+}
+
+bool LongRun::await_pages() {
+  return may_wait(commands) && pages.lacks() && !pages.has_used_too_many() && await(Wish::kPages);
+}
+
+void LongRun::await_each_page(bool awaits) {
+  pages.await_each(awaits ? this : nullptr);
+}
+
+const Reply* LongRun::await_answer(std::string_view words, Request asked) {
+  // With other answers the next run would take another way, and might never have all its keys.
+  if (questions_ == run.answers.size() || run.answers[questions_].words != words) {
+    run.answers.resize(questions_);
+    question = std::move(asked);
+    run.answers.emplace_back(std::string(words));
+    if (!await(Wish::kAnswer)) {
+      run.answers.pop_back();
+      return nullptr;
+    }
+  }
+  return &run.answers[questions_++].reply;
+}
+
+std::string LongRun::await_record(std::string_view name, bool may_be_own, bool may_ask) {
+  std::optional<std::string> own;
+  if (may_be_own && !is_dropped_) while_waiting(*this, [&] { own = run.peek(name, true); });
+  if (own) return *std::move(own);
+  key = name;
+  return may_ask && await(Wish::kRecord) ? std::move(record) : std::string();
+}
+
+bool may_wait(std::span<const Command> commands) {
+  const pb::AtomicCommand* const first = commands.empty() ? nullptr : commands.front().steps();
+  return commands.size() > 1 ||
+         (first != nullptr && (first->steps_size() > 1 || has_script(*first)));
+}
+
+}  // namespace torc::node
