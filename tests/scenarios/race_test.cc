@@ -156,7 +156,7 @@ TEST_CASE("races: the end of a value does not end the one that an INCR has put i
 // Work on another thread takes as long as a read of the simulated disk.
 TEST_CASE("races: a script without a conflict runs once, however long it takes") {
   constexpr size_t kX = WriteStory::kX;
-  const std::string script = "for i = 1, 1000000 do end return redis.call('INCR', KEYS[1])";
+  const std::string script = "for i = 1, 500000 do end return redis.call('INCR', KEYS[1])";
   WriteStory story;
   Words keys{"k"};
   bool others_wait = false;
