@@ -447,6 +447,7 @@ void Node::Impl::run_for_client(RequestId id, Request& request) {
 // ---- What follows from an input
 
 void Node::Impl::follow_up() {
+  runtime_.scheduler.run();  // first: what follows asks for the results of tasks
   if (gossip_.has_moved()) {
     for (const NodeId member : gossip_.take_moved()) return_check_.on_moved(member);
   }
@@ -504,7 +505,7 @@ void Node::Impl::follow_up() {
     scanner_.follow_up();
     repairer_.follow_up();
   } while (take_own_messages() || runtime_.permits.grant() || coordinator_.follow_up() ||
-           waiters_.follow_up() || run_inner_requests());
+           waiters_.follow_up() || run_inner_requests() || runtime_.scheduler.run());
   broker_.follow_up();
   notifier_.follow_up();
   sentinel_.follow_up(fitness());

@@ -100,6 +100,10 @@ void Runtime::stop_damaged(const std::string& why) {
   env.stop(ExitCode::kFailed, why + ". " + std::string(storage::kDamageAdvice));
 }
 
+void Runtime::submit(StorageOp op, Stored then) {
+  submit(callbacks_, callbacks_.waiting.insert(std::move(then)), std::move(op));
+}
+
 void Runtime::submit_or_hold(storage::StorageRequest request) {
   if (storage::lane_of(request) != storage::Lane::kWrites) return env.submit(std::move(request));
   held_writes_.push_back(std::move(request));

@@ -21,6 +21,7 @@
 #include "daemon/node/base/parcels.h"
 #include "daemon/node/base/part.h"
 #include "daemon/node/base/permits.h"
+#include "daemon/node/base/task.h"
 #include "membership/instant.h"
 #include "storage/hlc.h"
 
@@ -50,6 +51,8 @@ struct Outcomes {
   bool has_quorum_timeout = false;  // of a request that needs no more than a majority
 };
 
+using StorageOp = decltype(storage::StorageRequest::op);
+
 class Runtime {
  public:
   // It reads the states to stamp messages, and not before the first one.
@@ -61,6 +64,7 @@ class Runtime {
   const NodeConfig& config;
   Now now{};  // of the input being handled
   Deadlines deadlines{};
+  Scheduler scheduler{};  // of the tasks that use await.h
   NodeMetrics metrics{};
   Conditions conditions{env};
   Permits permits{config.permit_bytes};
@@ -143,6 +147,9 @@ class Runtime {
     if (holds_writes_) return submit_or_hold({tag_of(part) | cookie, std::move(op)});
     env.submit({tag_of(part) | cookie, std::move(op)});
   }
+  // The same with a callback, or with none.
+  using Stored = std::function<void(storage::StorageResult&)>;
+  void submit(StorageOp op, Stored then = {});
   // Between these two, requests for the lane of writes wait here, in order. To the parts that is a
   // slow disk, so their own limits bound what waits. For the BackupDesk.
   void hold_writes() { holds_writes_ = true; }
@@ -151,6 +158,13 @@ class Runtime {
   void complete(storage::StorageResult& result);
 
  private:
+  struct Callbacks final : Part {
+    void on_storage_done(uint64_t cookie, storage::StorageResult& result) override {
+      if (const Stored then = waiting.erase(cookie)) then(result);
+    }
+    SlotTable<Stored, 24, kCookieBits> waiting{};
+  };
+
   uint64_t tag_of(Part& part);
   void submit_or_hold(storage::StorageRequest request);
 
@@ -159,6 +173,7 @@ class Runtime {
   const DiskState& disk_;
   Instant next_client_warning_{};
   std::vector<Part*> askers_{};  // parts that use storage, by first request
+  Callbacks callbacks_{};
   bool holds_writes_ = false;
   std::vector<storage::StorageRequest> held_writes_{};
 };

@@ -321,7 +321,7 @@ class DataEnv : public Env,
       replica.on_clock_ready();
     }
     while (!runtime.own_messages.empty() || runtime.permits.grant() || coordinator.follow_up() ||
-           !runtime.inner.is_idle()) {
+           !runtime.inner.is_idle() || runtime.scheduler.run()) {
       for (pb::Envelope& message : std::exchange(runtime.own_messages, {})) {
         if (message.has_batch()) {
           replica.on_batch(message);

@@ -162,6 +162,7 @@ struct Bench {
       Deadlines::Due due;
       if (!context.runtime.deadlines.pop(context.runtime.now.at, due)) continue;
       due.fire();
+      context.runtime.scheduler.run();
       then();
     }
     context.runtime.now.at = end;
@@ -199,7 +200,10 @@ struct Bench {
   // The disk answers the oldest request: it was written, or refused.
   void write() { complete(written()); }
   void refuse() { complete(refused()); }
-  void complete(storage::StorageResult result) { context.runtime.complete(result); }
+  void complete(storage::StorageResult result) {
+    context.runtime.complete(result);
+    context.runtime.scheduler.run();
+  }
 
   FakeEnv env;
   NodeConfig config;
