@@ -303,7 +303,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   Cleanup cleanup_{runtime_, cluster_, health_};
   Repairer repairer_{runtime_,  cluster_, time_,
                      health_,   disk_,    expiry_clock_,
-                     fence_,    replica_, {runtime_.inner, coordinator_, pages_, stand_ins_},
+                     fence_,    replica_, {runtime_, coordinator_, pages_, stand_ins_},
                      throttle_, *this};
   Reaper reaper_{runtime_, cluster_, disk_, expiry_clock_, replica_, coordinator_};
   MoveLog move_log_{runtime_, cluster_};

@@ -3,8 +3,12 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
+#include <variant>
+#include <vector>
 
+#include "daemon/node/base/await.h"
 #include "daemon/node/coordinator/coordinator.h"
 #include "daemon/node/scans/pages.h"
 
@@ -17,30 +21,65 @@ class HealClient {
   virtual void on_healed(uint64_t cookie, const Reply& reply) = 0;
 };
 
+// Else it has to be asked again, later.
+inline bool has_succeeded(const Reply& reply) {
+  return !std::holds_alternative<ErrorReply>(reply);
+}
+
 class Healer {
  public:
-  Healer(InnerRequests& inner, Coordinator& coordinator, Pages& pages, StandIns& stand_ins)
-      : inner_(inner), coordinator_(coordinator), pages_(pages), stand_ins_(stand_ins) {}
+  // Hears each reply of several. False: that one counts as failed.
+  using Judge = std::function<bool(const Reply&)>;
 
-  // Makes the living owners of a key equal.
-  void heal(HealClient& client, uint64_t cookie, HealRequest request);
+  // Runs commands, so many at once, until one has failed.
+  class Window {
+   public:
+    Window(Healer& healer, size_t size) : healer_(healer), size_(size), running_(healer.runtime_) {}
+
+    // Waits for room. False: one has failed, and this one is not run.
+    Task<bool> add(Command command, Judge judge = has_succeeded);
+    // Waits for all that run. False: one has failed.
+    Task<bool> join();
+
+   private:
+    Task<> run(Command command, Judge judge);
+
+    Healer& healer_;
+    const size_t size_;
+    bool has_failed_ = false;
+    TaskGroup running_;
+  };
+
+  Healer(Runtime& runtime, Coordinator& coordinator, Pages& pages, StandIns& stand_ins)
+      : runtime_(runtime), coordinator_(coordinator), pages_(pages), stand_ins_(stand_ins) {}
+
+  Task<Reply> run(Command command);
+  // Makes the living owners of each key equal, in a Window.
+  Task<bool> heal(std::vector<std::string> keys, std::vector<NodeId> left_out, size_t at_once,
+                  Judge judge);
   // The keys from a position on whose records differ between the owners: a ScanReply with the
   // position to go on at.
-  void find_differences(HealClient& client, uint64_t cookie, uint32_t partition, PageQuery query);
+  Task<Reply> find_differences(uint32_t partition, PageQuery query);
+  // As Recovery::decide.
+  Task<Reply> decide(std::string name);
 
   // Gives the owners a write that was kept for them; `request.kept_under` is its version. A
   // PutReply when a quorum of them has it, or something newer. If they have purged beyond it, it
   // gets a new version only with `request.written_at_ms`; else that counts as newer. Or it is a
   // CausalPutRequest that was `sent`.
-  void hand_off(HealClient& client, uint64_t cookie, Request request);
-
+  Task<Reply> hand_off(Request request);
   // Has other members keep a write that was kept here. A PutReply when enough of them do.
-  void relay(HealClient& client, uint64_t cookie, pb::KeptWrite write);
+  Task<Reply> relay(pb::KeptWrite write);
 
+  // The same for a HealClient.
+  void heal(HealClient& client, uint64_t cookie, HealRequest request);
+  void find_differences(HealClient& client, uint64_t cookie, uint32_t partition, PageQuery query);
+  void hand_off(HealClient& client, uint64_t cookie, Request request);
+  void relay(HealClient& client, uint64_t cookie, pb::KeptWrite write);
   Coordinator& coordinator() const { return coordinator_; }
 
  private:
-  InnerRequests& inner_;
+  Runtime& runtime_;
   Coordinator& coordinator_;
   Pages& pages_;
   StandIns& stand_ins_;

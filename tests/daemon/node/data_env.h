@@ -306,7 +306,7 @@ class DataEnv : public Env,
                           context.disk, clock,           expiry,       links,
                           redialer,     stand_ins,       *this,        *this};
   Pages pages{runtime, context.cluster, context.time, expiry, links, redialer, *this};
-  Healer healer{runtime.inner, coordinator, pages, stand_ins};
+  Healer healer{runtime, coordinator, pages, stand_ins};
   Sweeper sweeper{runtime, context.cluster, coordinator};
   storage::MemoryEngine engine;
   std::vector<Sent> sent;  // with what n1 tells itself, unless that is of a batch
