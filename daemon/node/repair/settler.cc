@@ -13,59 +13,45 @@ constexpr size_t kWalksMax = 4;  // partitions at once
 constexpr uint32_t kPageKeys = 256;
 
 // Damaged and full disks stay so until an operator acts.
-bool may_pass(const ErrorReply& error) {
-  return error.code != ErrorReply::kError && error.code != ErrorReply::kDiskFull;
+bool is_over(const Reply& reply) {
+  const auto* const error = std::get_if<ErrorReply>(&reply);
+  return error == nullptr || error->code == ErrorReply::kError ||
+         error->code == ErrorReply::kDiskFull;
 }
 
 }  // namespace
 
 void Settler::settle(uint32_t partition, std::function<void()> then) {
   waiting_.push_back({partition, std::move(then)});
-  begin_next();
+  if (workers_.size() < kWalksMax) workers_.start(work_off());
 }
 
-void Settler::begin_next() {
-  if (waiting_.empty() || walks_.size() >= kWalksMax) return;
-  walks_.emplace(++last_number_, std::move(waiting_.front()));
-  waiting_.pop_front();
-  runtime_.deadlines.set(runtime_.now.at, *this, last_number_);
-}
-
-void Settler::go_on(uint64_t number) {
-  Walk& walk = walks_.at(number);
-  if (!has_old_majority(walk.partition)) return finish(number);
-  walk.found.reset();
-  walk.must_repeat = false;
-  walk.running = 1;
-  walk.page.keys_max = kPageKeys;
-  walk.page.left_out = left_out(walk.partition);
-  healer_.find_differences(*this, number, walk.partition, walk.page);
-}
-
-void Settler::on_healed(uint64_t cookie, const Reply& reply) {
-  Walk& walk = walks_.at(cookie);
-  if (const auto* const error = std::get_if<ErrorReply>(&reply))
-    walk.must_repeat |= may_pass(*error);
-  if (const auto* const found = std::get_if<ScanReply>(&reply)) {
-    walk.found = *found;
-    walk.running += found->keys.size();
-    for (const std::string& key : found->keys)
-      healer_.heal(*this, cookie, {.key = key, .left_out = walk.page.left_out});
+Task<> Settler::work_off() {
+  while (!waiting_.empty()) {
+    const Order order = std::move(waiting_.front());
+    waiting_.pop_front();
+    co_await wait_for(runtime_, Duration(0));
+    co_await walk(order.partition);
+    order.then();
   }
-  if (--walk.running > 0) return;
-  if (walk.must_repeat) {
-    runtime_.deadlines.set(runtime_.now.at + kResendAfter, *this, cookie);
-    return;
-  }
-  if (!walk.found || walk.found->cursor >= storage::kPositionsEnd) return finish(cookie);
-  walk.page.from = static_cast<uint32_t>(walk.found->cursor);
-  walk.page.after = walk.found->after;
-  go_on(cookie);
 }
 
-void Settler::finish(uint64_t number) {
-  walks_.extract(number).mapped().then();
-  begin_next();
+Task<> Settler::walk(uint32_t partition) {
+  PageQuery page{.keys_max = kPageKeys};
+  while (has_old_majority(partition)) {
+    page.left_out = left_out(partition);
+    const Reply reply = co_await healer_.find_differences(partition, page);
+    const auto* const found = std::get_if<ScanReply>(&reply);
+    if (found == nullptr) {
+      if (is_over(reply)) break;
+    } else if (co_await healer_.heal(found->keys, page.left_out, SIZE_MAX, is_over)) {
+      if (found->cursor >= storage::kPositionsEnd) break;
+      page.from = static_cast<uint32_t>(found->cursor);
+      page.after = found->after;
+      continue;
+    }
+    co_await wait_for(runtime_, kResendAfter);
+  }
 }
 
 std::vector<NodeId> Settler::left_out(uint32_t partition) const {

@@ -7,16 +7,13 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <map>
-#include <optional>
-#include <string>
 #include <vector>
 
 #include "daemon/node/repair/healer.h"
 
 namespace torc::node {
 
-class Settler final : public Part, public HealClient {
+class Settler {
  public:
   Settler(Runtime& runtime, const ClusterState& cluster, const HealthState& health, Healer& healer)
       : runtime_(runtime), cluster_(cluster), health_(health), healer_(healer) {}
@@ -24,22 +21,14 @@ class Settler final : public Part, public HealClient {
   // `then` is called later, also if no round can be had: the move is then what mends the partition.
   void settle(uint32_t partition, std::function<void()> then);
 
-  void on_healed(uint64_t cookie, const Reply& reply) override;
-  void on_deadline(uint64_t cookie) override { go_on(cookie); }
-
  private:
-  struct Walk {
+  struct Order {
     uint32_t partition;
     std::function<void()> then;
-    PageQuery page{};                  // whose differences are being settled
-    std::optional<ScanReply> found{};  // in it
-    size_t running = 0;                // requests to the Healer
-    bool must_repeat = false;          // the page
   };
 
-  void begin_next();
-  void go_on(uint64_t number);
-  void finish(uint64_t number);
+  Task<> work_off();
+  Task<> walk(uint32_t partition);
   // Members whose answers are not waited for.
   std::vector<NodeId> left_out(uint32_t partition) const;
   bool has_old_majority(uint32_t partition) const;
@@ -48,9 +37,8 @@ class Settler final : public Part, public HealClient {
   const ClusterState& cluster_;
   const HealthState& health_;
   Healer& healer_;
-  std::deque<Walk> waiting_;
-  std::map<uint64_t, Walk> walks_;  // by number
-  uint64_t last_number_ = 0;
+  std::deque<Order> waiting_;
+  TaskGroup workers_{runtime_};
 };
 
 }  // namespace torc::node
