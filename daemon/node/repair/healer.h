@@ -76,7 +76,6 @@ class Healer {
   void find_differences(HealClient& client, uint64_t cookie, uint32_t partition, PageQuery query);
   void hand_off(HealClient& client, uint64_t cookie, Request request);
   void relay(HealClient& client, uint64_t cookie, pb::KeptWrite write);
-  Coordinator& coordinator() const { return coordinator_; }
 
  private:
   Runtime& runtime_;

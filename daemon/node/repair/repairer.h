@@ -19,7 +19,7 @@ class Repairer {
            const HealthState& health, DiskState& disk, ExpiryClock& expiry, PurgeFence& fence,
            const Replica& replica, const Healer& healer, Throttle& throttle, TopologyHooks& hooks)
       : healer_(healer),
-        sweeper_(runtime, cluster, healer.coordinator()),
+        sweeper_(runtime, cluster, healer_),
         digests_(runtime, cluster, disk, expiry, fence, replica, sweeper_, hooks),
         comparer_(runtime, cluster, health, disk, expiry, replica, digests_, healer_, throttle),
         hints_(runtime, cluster, time, healer_, comparer_),

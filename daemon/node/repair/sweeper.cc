@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "daemon/node/repair/next_page.h"
 #include "storage/collection.h"
 #include "storage/decision.h"
 #include "storage/hlc.h"
@@ -16,33 +17,29 @@ void Sweeper::note(uint32_t partition, storage::Leftovers found) {
     return;
   }
   found_[partition] = std::move(found);
-  if (!is_due_) look_later();
+  if (passes_.empty()) passes_.start(make_passes());
 }
 
-void Sweeper::look_later() {
-  is_due_ = true;
-  runtime_.deadlines.set(runtime_.now.at + std::chrono::seconds(2), *this, 0);
-}
-
-void Sweeper::on_deadline(uint64_t /*cookie*/) {
-  partition_ = 0;
-  leftover_.reset();
-  sweep_next();
-}
-
-void Sweeper::sweep_next() {
-  if (const auto at = found_.find(partition_); at != found_.end() && !has_failed_) {
-    for (const std::string& key : swept_) at->second.erase(key);
+Task<> Sweeper::make_passes() {
+  while (!found_.empty()) {
+    co_await wait_for(runtime_, std::chrono::seconds(2));
+    Place place;
+    for (Keys keys = take_next(place); !keys.empty(); keys = take_next(place)) {
+      if (!co_await finish(place.partition, keys)) continue;
+      if (const auto at = found_.find(place.partition); at != found_.end()) {
+        for (const std::string& key : keys) at->second.erase(key);
+      }
+    }
   }
-  swept_.clear();
-  dead_.clear();
-  has_failed_ = false;
+}
+
+Sweeper::Keys Sweeper::take_next(Place& place) {
   // What is younger, its coordinator is likely to finish.
   const auto age_ms = request_timeout(*cluster_.view) / std::chrono::milliseconds(1);
   const uint64_t old = runtime_.clock() - storage::Hlc::from_ms(age_ms);
-  for (auto at = found_.lower_bound(partition_); at != found_.end();) {
+  for (auto at = found_.lower_bound(place.partition); at != found_.end();) {
     const auto& [partition, leftovers] = *at;
-    if (std::exchange(partition_, partition) != partition) leftover_.reset();
+    if (partition != place.partition) place = {partition};
     const auto owners = cluster_.view->owners(partition);
     if (leftovers.empty() || !contains(owners, cluster_.self)) {
       at = found_.erase(at);
@@ -50,132 +47,106 @@ void Sweeper::sweep_next() {
     }
     const auto first =
         std::ranges::find_if(owners, [this](NodeId owner) { return cluster_.is_live(owner); });
-    const auto next =
-        std::find_if(leftover_ ? leftovers.upper_bound(*leftover_) : leftovers.begin(),
-                     leftovers.end(), [old](const auto& one) { return one.second <= old; });
+    auto next = std::find_if(place.key ? leftovers.upper_bound(*place.key) : leftovers.begin(),
+                             leftovers.end(), [old](const auto& one) { return one.second <= old; });
     if (first == owners.end() || *first != cluster_.self || next == leftovers.end()) {
       ++at;
       continue;
     }
-    const std::string& key = leftover_.emplace(next->first);
-    if (storage::is_page_key(key)) return sweep_generations(leftovers, old);
-    if (!storage::is_decision_key(key)) return rewrite_keys(leftovers, old);
-    swept_.push_back(key);
-    return finish_decision(key);
+    Keys keys;
+    if (storage::is_page_key(next->first)) {
+      // All generations together, since the partition is read whole to find their pages.
+      for (const auto& [key, hlc] : leftovers) {
+        if (hlc <= old && storage::is_page_key(key)) keys.push_back(key);
+      }
+    } else if (storage::is_decision_key(next->first)) {
+      keys.push_back(next->first);
+    } else {
+      for (; next != leftovers.end(); ++next) {
+        if (storage::is_page_key(next->first) || storage::is_decision_key(next->first)) break;
+        if (next->second <= old) keys.push_back(next->first);
+      }
+    }
+    place.key = keys.back();
+    return keys;
   }
-  is_due_ = false;
-  if (!found_.empty()) look_later();
+  return {};
 }
 
-void Sweeper::rewrite_keys(const storage::Leftovers& leftovers, uint64_t old) {
-  std::vector<Task> tasks;
-  for (auto at = leftovers.find(*leftover_); at != leftovers.end(); ++at) {
-    const auto& [key, hlc] = *at;
-    if (storage::is_page_key(key) || storage::is_decision_key(key)) break;
-    leftover_ = key;
-    if (hlc <= old) tasks.push_back({rewrite(swept_.emplace_back(key))});
-  }
-  run_all(std::move(tasks), {});
-  ++running_;
-  go_on();
+Task<bool> Sweeper::finish(uint32_t partition, Keys keys) {
+  if (storage::is_page_key(keys.front())) return finish_generations(partition, std::move(keys));
+  if (storage::is_decision_key(keys.front())) return finish_decision(keys.front());
+  return rewrite_all(std::move(keys));
 }
 
-void Sweeper::finish_decision(const std::string& key) {
-  const auto resolve_all = [this, key](const GetReply& decision) {
-    if (!decision.found) return;
-    if (storage::is_undecided(key, decision.value())) {
-      ++running_;
-      return coordinator_.recovery().decide(key, false, [this, key](Reply& reply) {
-        has_failed_ |= std::holds_alternative<ErrorReply>(reply);
-        if (!has_failed_) finish_decision(key);
-        go_on();
-      });
+Task<bool> Sweeper::rewrite_all(Keys keys) {
+  Healer::Window rewrites(healer_, kRunningMax);
+  for (std::string& key : keys) {
+    if (!co_await rewrites.add(rewrite(std::move(key)))) break;
+  }
+  co_return co_await rewrites.join();
+}
+
+Task<bool> Sweeper::finish_decision(std::string key) {
+  while (true) {
+    const Reply reply = co_await healer_.run(rewrite(key));
+    const auto* const decision = std::get_if<GetReply>(&reply);
+    if (decision == nullptr || !decision->found) co_return has_succeeded(reply);
+    if (storage::is_undecided(key, decision->value())) {
+      if (!has_succeeded(co_await healer_.decide(key))) co_return false;
+      continue;
     }
-    std::vector<Task> resolving;
-    for (const std::string_view name : storage::keys_of_decision(decision.value())) {
-      if (runtime_.keeps(Rule::kKeepDecision)) resolving.push_back({rewrite(std::string(name))});
+    Keys intents;
+    for (const std::string_view name : storage::keys_of_decision(decision->value())) {
+      if (runtime_.keeps(Rule::kKeepDecision)) intents.emplace_back(name);
     }
-    run_all(std::move(resolving), [this, key] { run({deletion(key)}); });
-  };
-  run({rewrite(key), resolve_all});
+    if (!co_await rewrite_all(std::move(intents))) co_return false;
+    co_return has_succeeded(co_await healer_.run(deletion(key)));
+  }
 }
 
 // Their pages were stored under ballots that this daemon has seen. So behind a fence no root that
 // names them can win any more, unless it is the one that was found.
-void Sweeper::sweep_generations(const storage::Leftovers& leftovers, uint64_t old) {
+Task<bool> Sweeper::finish_generations(uint32_t partition, Keys pages) {
   const auto how =
       runtime_.keeps(Rule::kFenceGeneration) ? Command::Rewrite::kFence : Command::Rewrite::kNone;
-  std::vector<Task> fences;
-  for (const auto& [key, hlc] : leftovers) {
-    if (hlc > old || !storage::is_page_key(key)) continue;
-    leftover_ = swept_.emplace_back(key);
-    const storage::Generation generation = storage::generation_of_page(key);
-    const auto judge = [this, generation](const GetReply& root) {
-      if (!root.found || !storage::is_collection(root.type) ||
-          storage::generation_of(root.value()) != generation.id) {
-        dead_.insert(generation);
+  std::set<storage::Generation> dead;
+  Healer::Window fences(healer_, kRunningMax);
+  for (const std::string& page : pages) {
+    const storage::Generation generation = storage::generation_of_page(page);
+    const auto judge = [&dead, generation](const Reply& reply) {
+      const auto* const root = std::get_if<GetReply>(&reply);
+      if (root != nullptr && (!root->found || !storage::is_collection(root->type) ||
+                              storage::generation_of(root->value()) != generation.id)) {
+        dead.insert(generation);
       }
+      return has_succeeded(reply);
     };
-    fences.push_back({rewrite(generation.key, how), judge});
+    if (!co_await fences.add(rewrite(generation.key, how), judge)) break;
   }
-  run_all(std::move(fences), [this] { delete_pages(0); });
-  ++running_;
-  go_on();
+  if (!co_await fences.join()) co_return false;
+  co_return co_await delete_pages(partition, std::move(dead));
 }
 
-void Sweeper::delete_pages(uint64_t from, std::optional<std::string> after) {
+Task<bool> Sweeper::delete_pages(uint32_t partition, std::set<storage::Generation> dead) {
   constexpr uint32_t kKeysAtOnce = 1000;
-  if (from >= storage::kPositionsEnd || dead_.empty()) return;
-  ++running_;
-  runtime_.submit(*this, 0,
-                  storage::ReadPage{partition_, static_cast<uint32_t>(from), kKeysAtOnce,
-                                    UINT32_MAX, std::move(after)});
-}
-
-void Sweeper::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
-  has_failed_ |= !result.status.ok();
-  if (const auto* const page = std::get_if<storage::ReadPageResult>(&result.value);
-      page != nullptr && !has_failed_) {
-    std::vector<Task> deleting;
-    for (const auto& [key, record] : page->keys) {
-      if (storage::is_page_key(key) && dead_.contains(storage::generation_of_page(key)) &&
-          is_key(*storage::RecordView::parse(record))) {
-        deleting.push_back({deletion(std::string(key), {Level::kOne})});
+  storage::ReadPage read{partition, 0, kKeysAtOnce, UINT32_MAX};
+  for (bool has_more = !dead.empty(); has_more;) {
+    const storage::StorageResult result = co_await result_of(runtime_, read);
+    if (!result.status.ok()) co_return false;
+    const auto& page = std::get<storage::ReadPageResult>(result.value);
+    Healer::Window deletions(healer_, kRunningMax);
+    for (const auto& [key, record] : page.keys) {
+      if (!storage::is_page_key(key) || !dead.contains(storage::generation_of_page(key)) ||
+          !is_key(*storage::RecordView::parse(record))) {
+        continue;
       }
+      if (!co_await deletions.add(deletion(std::string(key), {Level::kOne}))) break;
     }
-    const auto after = page->is_cut ? std::optional(page->keys.last_key()) : std::nullopt;
-    const uint64_t next = after ? storage::position_of(*after) : page->next;
-    run_all(std::move(deleting), [this, next, after] { delete_pages(next, after); });
+    if (!co_await deletions.join()) co_return false;
+    has_more = move_behind(page, read);
   }
-  go_on();
-}
-
-void Sweeper::run(Task task) {
-  ++running_;
-  task.command.id = runtime_.inner.expect([this, then = std::move(task.then)](Reply& reply) {
-    has_failed_ |= std::holds_alternative<ErrorReply>(reply);
-    if (const auto* const read = std::get_if<GetReply>(&reply); read != nullptr && then)
-      then(*read);
-    go_on();
-  });
-  coordinator_.run(std::move(task.command));
-}
-
-void Sweeper::run_all(std::vector<Task> tasks, std::function<void()> then) {
-  waiting_ = std::move(tasks);
-  then_ = std::move(then);
-}
-
-// After each step that has ended.
-void Sweeper::go_on() {
-  constexpr size_t kRunningMax = 128;
-  --running_;
-  if (has_failed_) waiting_.clear();
-  for (; running_ < kRunningMax && !waiting_.empty(); waiting_.pop_back())
-    run(std::move(waiting_.back()));
-  if (running_ > 0) return;
-  if (const auto then = std::exchange(then_, {}); then && !has_failed_) then();
-  if (running_ == 0) sweep_next();
+  co_return true;
 }
 
 }  // namespace torc::node

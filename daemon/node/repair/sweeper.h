@@ -1,66 +1,52 @@
 // Sweeper: finishes what coordinators have left in the partitions whose first living owner this
 // daemon is: intents, decisions, the pages of collections that are gone, and the values in the log
-// of a deleted causal key. It learns of them from the digests that are read anyway. Driven by its
-// timer.
+// of a deleted causal key. It learns of them from the digests that are read anyway.
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
-#include "daemon/node/coordinator/coordinator.h"
+#include "daemon/node/repair/healer.h"
 #include "storage/partition_digest.h"
 
 namespace torc::node {
 
-class Sweeper final : public Part {
+class Sweeper {
  public:
-  Sweeper(Runtime& runtime, const ClusterState& cluster, Coordinator& coordinator)
-      : runtime_(runtime), cluster_(cluster), coordinator_(coordinator) {}
+  Sweeper(Runtime& runtime, const ClusterState& cluster, Healer& healer)
+      : runtime_(runtime), cluster_(cluster), healer_(healer) {}
 
   // What the partition has held when it was last read.
   void note(uint32_t partition, storage::Leftovers found);
-  void on_deadline(uint64_t cookie) override;
-  void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
 
  private:
-  struct Task {
-    Command command;
-    std::function<void(const GetReply&)> then{};  // only without an error
+  static constexpr size_t kRunningMax = 128;  // commands
+  using Keys = std::vector<std::string>;
+  // Of a pass: the last leftover that it has taken.
+  struct Place {
+    uint32_t partition = 0;
+    std::optional<std::string> key{};
   };
 
-  void look_later();
-  void sweep_next();
-  // The old ones from `leftover_` on, up to the next decision or page.
-  void rewrite_keys(const storage::Leftovers& leftovers, uint64_t old);
-  void finish_decision(const std::string& key);
-  // All old ones of the partition together, since it is read whole to find their pages.
-  void sweep_generations(const storage::Leftovers& leftovers, uint64_t old);
-  void delete_pages(uint64_t from, std::optional<std::string> after = {});
-  void run(Task task);
-  // Runs them all, and then `then`, unless one has failed.
-  void run_all(std::vector<Task> tasks, std::function<void()> then);
-  void go_on();
+  Task<> make_passes();
+  // The next old leftovers that go together, all of one kind. None: the pass is over.
+  Keys take_next(Place& place);
+  // False, for all of these: it has to be tried again.
+  Task<bool> finish(uint32_t partition, Keys keys);
+  Task<bool> rewrite_all(Keys keys);
+  Task<bool> finish_decision(std::string key);
+  Task<bool> finish_generations(uint32_t partition, Keys pages);
+  Task<bool> delete_pages(uint32_t partition, std::set<storage::Generation> dead);
 
   Runtime& runtime_;
   const ClusterState& cluster_;
-  Coordinator& coordinator_;
+  Healer& healer_;
   std::map<uint32_t, storage::Leftovers> found_;  // by partition
-  bool is_due_ = false;                           // its timer is set, or a pass runs
-
-  // Of the pass, which takes one leftover after the other.
-  uint32_t partition_ = 0;
-  std::optional<std::string> leftover_;
-  std::vector<std::string> swept_;  // that one, or all generations
-  std::set<storage::Generation> dead_;
-  bool has_failed_ = false;
-  size_t running_ = 0;
-  std::vector<Task> waiting_;
-  std::function<void()> then_;
+  TaskGroup passes_{runtime_};
 };
 
 }  // namespace torc::node

@@ -307,7 +307,7 @@ class DataEnv : public Env,
                           redialer,     stand_ins,       *this,        *this};
   Pages pages{runtime, context.cluster, context.time, expiry, links, redialer, *this};
   Healer healer{runtime, coordinator, pages, stand_ins};
-  Sweeper sweeper{runtime, context.cluster, coordinator};
+  Sweeper sweeper{runtime, context.cluster, healer};
   storage::MemoryEngine engine;
   std::vector<Sent> sent;  // with what n1 tells itself, unless that is of a batch
   std::vector<storage::StorageRequest> submitted;
