@@ -65,7 +65,7 @@ TEST_CASE("large collections: one that is gone gives all its pages back") {
     CAPTURE(words.front());
     PagesStory story;
     story.fill("old", 60);
-    story.run_for(seconds(60));  // the sweeper has seen it alive
+    story.run_for(seconds(60));  // the collector has seen it alive
     CHECK(story.pages() > 30);
     CHECK_FALSE(refused(words.front() == "SET" ? story.set(1, "list", "v") : story.run(1, words)));
     story.run_for(seconds(180));

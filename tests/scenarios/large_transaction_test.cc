@@ -44,7 +44,7 @@ TEST_CASE("large transactions: large values are whole wherever the coordinator d
     while (!is_answered && story.node(1).metrics().replica_merges < before + merges)
       story.run_for(std::chrono::microseconds(200));
     story.crash(0);
-    story.run_for(seconds(tried % 2 == 0 ? 1 : 40));  // a reader finishes it, or the sweeper
+    story.run_for(seconds(tried % 2 == 0 ? 1 : 40));  // a reader finishes it, or the collector
     const bool has_happened = story.read(1, "a") == large;
     CHECK((story.read(2, "b") == large) == has_happened);
     happened += has_happened ? 1 : 0;

@@ -12,7 +12,7 @@
 namespace torc::node {
 namespace {
 
-// For each step after the answer. What is left then, `repair/sweeper` finishes.
+// For each step after the answer. What is left then, `repair/leftover_collector` finishes.
 constexpr Duration kPatience = 2 * kLeaseMax;
 
 Duration short_pause(Runtime& runtime) {

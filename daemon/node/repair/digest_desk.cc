@@ -143,7 +143,7 @@ void DigestDesk::on_digest(Task& task, const storage::ReadDigestResult& read) {
   task.swept = read.swept;
   runtime_.metrics.compared_bytes += read.digest.bytes;
   if (read.next < storage::kPositionsEnd) return read_on(task, read.next);
-  sweeper_.note(task.partition, std::exchange(task.digest.leftovers, {}));
+  leftovers_.note(task.partition, std::exchange(task.digest.leftovers, {}));
   if (task.digest.leaves.size() == 1 && task.swept_elsewhere.hlc == 0) {
     remembered_[task.partition] = {true,        task.writes, task.mark,
                                    task.digest, task.swept,  runtime_.now.at};

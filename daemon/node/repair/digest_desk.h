@@ -15,8 +15,8 @@
 #include "daemon/node/base/purge_fence.h"
 #include "daemon/node/base/runtime.h"
 #include "daemon/node/base/topology_hooks.h"
+#include "daemon/node/repair/leftover_collector.h"
 #include "daemon/node/repair/shedder.h"
-#include "daemon/node/repair/sweeper.h"
 #include "daemon/node/replica/replica.h"
 #include "daemon/node/time/expiry_clock.h"
 
@@ -31,14 +31,15 @@ class DigestDesk final : public Part {
   static constexpr uint64_t kOverdueRecordsMin = 1'000'000;
 
   DigestDesk(Runtime& runtime, const ClusterState& cluster, DiskState& disk, ExpiryClock& expiry,
-             PurgeFence& fence, const Replica& replica, Sweeper& sweeper, TopologyHooks& hooks)
+             PurgeFence& fence, const Replica& replica, LeftoverCollector& leftovers,
+             TopologyHooks& hooks)
       : runtime_(runtime),
         cluster_(cluster),
         disk_(disk),
         expiry_(expiry),
         fence_(fence),
         replica_(replica),
-        sweeper_(sweeper),
+        leftovers_(leftovers),
         hooks_(hooks),
         shedder_(runtime, cluster, disk, expiry) {}
 
@@ -100,7 +101,7 @@ class DigestDesk final : public Part {
   ExpiryClock& expiry_;
   PurgeFence& fence_;
   const Replica& replica_;
-  Sweeper& sweeper_;
+  LeftoverCollector& leftovers_;
   TopologyHooks& hooks_;
   Shedder shedder_;
   std::deque<Task> tasks_;  // the first one of each partition runs

@@ -19,8 +19,8 @@ class Repairer {
            const HealthState& health, DiskState& disk, ExpiryClock& expiry, PurgeFence& fence,
            const Replica& replica, const Healer& healer, Throttle& throttle, TopologyHooks& hooks)
       : healer_(healer),
-        sweeper_(runtime, cluster, healer_),
-        digests_(runtime, cluster, disk, expiry, fence, replica, sweeper_, hooks),
+        leftovers_(runtime, cluster, healer_),
+        digests_(runtime, cluster, disk, expiry, fence, replica, leftovers_, hooks),
         comparer_(runtime, cluster, health, disk, expiry, replica, digests_, healer_, throttle),
         hints_(runtime, cluster, time, healer_, comparer_),
         handoff_(runtime, cluster, disk, healer_),
@@ -60,7 +60,7 @@ class Repairer {
 
  private:
   Healer healer_;
-  Sweeper sweeper_;
+  LeftoverCollector leftovers_;
   DigestDesk digests_;
   Comparer comparer_;
   Hints hints_;

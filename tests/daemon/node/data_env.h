@@ -15,7 +15,7 @@
 #include "daemon/node/base/env.h"
 #include "daemon/node/coordinator/coordinator.h"
 #include "daemon/node/repair/healer.h"
-#include "daemon/node/repair/sweeper.h"
+#include "daemon/node/repair/leftover_collector.h"
 #include "daemon/node/replica/replica.h"
 #include "daemon/node/time/clock_keeper.h"
 #include "daemon/node/time/expiry_clock.h"
@@ -307,7 +307,7 @@ class DataEnv : public Env,
                           redialer,     stand_ins,       *this,        *this};
   Pages pages{runtime, context.cluster, context.time, expiry, links, redialer, *this};
   Healer healer{runtime, coordinator, pages, stand_ins};
-  Sweeper sweeper{runtime, context.cluster, healer};
+  LeftoverCollector leftovers{runtime, context.cluster, healer};
   storage::MemoryEngine engine;
   std::vector<Sent> sent;  // with what n1 tells itself, unless that is of a batch
   std::vector<storage::StorageRequest> submitted;

@@ -35,7 +35,7 @@ struct HandoverEnv : DataEnv {
   }
 
   DigestDesk desk{context.runtime, context.cluster, context.disk, expiry,
-                  fence,           replica,         sweeper,      *this};
+                  fence,           replica,         leftovers,    *this};
   Throttle throttle{context.runtime, context.cluster, context.disk};
   Comparer comparer{context.runtime, context.cluster, context.health, context.disk,
                     expiry,          replica,         desk,           healer,

@@ -12,8 +12,8 @@ namespace {
 storage::StorageRequest purge_after(storage::PartitionDigest digest) {
   DataEnv env(3, 1, 16);
   auto& context = env.context;
-  DigestDesk desk{context.runtime, context.cluster, context.disk, env.expiry,
-                  env.fence,       env.replica,     env.sweeper,  env};
+  DigestDesk desk{context.runtime, context.cluster, context.disk,  env.expiry,
+                  env.fence,       env.replica,     env.leftovers, env};
   desk.on_view_changed();
   pb::Envelope message = env.from(2);
   message.mutable_digest_request()->set_epoch(1);

@@ -1,4 +1,4 @@
-#include "daemon/node/repair/sweeper.h"
+#include "daemon/node/repair/leftover_collector.h"
 
 #include <algorithm>
 #include <utility>
@@ -10,7 +10,7 @@
 
 namespace torc::node {
 
-void Sweeper::note(uint32_t partition, storage::Leftovers found) {
+void LeftoverCollector::note(uint32_t partition, storage::Leftovers found) {
   std::erase_if(found, [](const auto& one) { return one.second == storage::kInUse; });
   if (found.empty()) {
     found_.erase(partition);
@@ -20,7 +20,7 @@ void Sweeper::note(uint32_t partition, storage::Leftovers found) {
   if (passes_.empty()) passes_.start(make_passes());
 }
 
-Task<> Sweeper::make_passes() {
+Task<> LeftoverCollector::make_passes() {
   while (!found_.empty()) {
     co_await wait_for(runtime_, std::chrono::seconds(2));
     Place place;
@@ -33,7 +33,7 @@ Task<> Sweeper::make_passes() {
   }
 }
 
-Sweeper::Keys Sweeper::take_next(Place& place) {
+LeftoverCollector::Keys LeftoverCollector::take_next(Place& place) {
   // What is younger, its coordinator is likely to finish.
   const auto age_ms = request_timeout(*cluster_.view) / std::chrono::milliseconds(1);
   const uint64_t old = runtime_.clock() - storage::Hlc::from_ms(age_ms);
@@ -73,13 +73,13 @@ Sweeper::Keys Sweeper::take_next(Place& place) {
   return {};
 }
 
-Task<bool> Sweeper::finish(uint32_t partition, Keys keys) {
+Task<bool> LeftoverCollector::finish(uint32_t partition, Keys keys) {
   if (storage::is_page_key(keys.front())) return finish_generations(partition, std::move(keys));
   if (storage::is_decision_key(keys.front())) return finish_decision(keys.front());
   return rewrite_all(std::move(keys));
 }
 
-Task<bool> Sweeper::rewrite_all(Keys keys) {
+Task<bool> LeftoverCollector::rewrite_all(Keys keys) {
   Healer::Window rewrites(healer_, kRunningMax);
   for (std::string& key : keys) {
     if (!co_await rewrites.add(rewrite(std::move(key)))) break;
@@ -87,7 +87,7 @@ Task<bool> Sweeper::rewrite_all(Keys keys) {
   co_return co_await rewrites.join();
 }
 
-Task<bool> Sweeper::finish_decision(std::string key) {
+Task<bool> LeftoverCollector::finish_decision(std::string key) {
   while (true) {
     const Reply reply = co_await healer_.run(rewrite(key));
     const auto* const decision = std::get_if<GetReply>(&reply);
@@ -107,7 +107,7 @@ Task<bool> Sweeper::finish_decision(std::string key) {
 
 // Their pages were stored under ballots that this daemon has seen. So behind a fence no root that
 // names them can win any more, unless it is the one that was found.
-Task<bool> Sweeper::finish_generations(uint32_t partition, Keys pages) {
+Task<bool> LeftoverCollector::finish_generations(uint32_t partition, Keys pages) {
   const auto how =
       runtime_.keeps(Rule::kFenceGeneration) ? Command::Rewrite::kFence : Command::Rewrite::kNone;
   std::set<storage::Generation> dead;
@@ -128,7 +128,7 @@ Task<bool> Sweeper::finish_generations(uint32_t partition, Keys pages) {
   co_return co_await delete_pages(partition, std::move(dead));
 }
 
-Task<bool> Sweeper::delete_pages(uint32_t partition, std::set<storage::Generation> dead) {
+Task<bool> LeftoverCollector::delete_pages(uint32_t partition, std::set<storage::Generation> dead) {
   constexpr uint32_t kKeysAtOnce = 1000;
   storage::ReadPage read{partition, 0, kKeysAtOnce, UINT32_MAX};
   for (bool has_more = !dead.empty(); has_more;) {

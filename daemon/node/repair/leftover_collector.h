@@ -1,6 +1,6 @@
-// Sweeper: finishes what coordinators have left in the partitions whose first living owner this
-// daemon is: intents, decisions, the pages of collections that are gone, and the values in the log
-// of a deleted causal key. It learns of them from the digests that are read anyway.
+// LeftoverCollector: finishes what coordinators have left in the partitions whose first living
+// owner this daemon is: intents, decisions, the pages of collections that are gone, and the values
+// in the log of a deleted causal key. It learns of them from the digests that are read anyway.
 #pragma once
 
 #include <cstdint>
@@ -15,9 +15,9 @@
 
 namespace torc::node {
 
-class Sweeper {
+class LeftoverCollector {
  public:
-  Sweeper(Runtime& runtime, const ClusterState& cluster, Healer& healer)
+  LeftoverCollector(Runtime& runtime, const ClusterState& cluster, Healer& healer)
       : runtime_(runtime), cluster_(cluster), healer_(healer) {}
 
   // What the partition has held when it was last read.
