@@ -8,14 +8,14 @@
 #include <cstdint>
 #include <map>
 
+#include "daemon/node/base/await.h"
 #include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/disk_state.h"
-#include "daemon/node/base/runtime.h"
 #include "daemon/node/time/expiry_clock.h"
 
 namespace torc::node {
 
-class Shedder final : public Part {
+class Shedder {
  public:
   // For the floor to rise, and for more partitions to be read.
   static constexpr Duration kDelay = std::chrono::seconds(1);
@@ -28,24 +28,21 @@ class Shedder final : public Part {
   void start();
   // The partition was read, and so many bytes of its values have expired.
   void note(uint32_t partition, uint64_t expired_bytes);
-  void on_deadline(uint64_t cookie) override;
-  void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
 
  private:
-  enum Timer : uint64_t { kShed, kLook };
-
-  void shed_soon();
+  Task<> watch();
+  Task<> shed_soon();
 
   Runtime& runtime_;
   const ClusterState& cluster_;
   const DiskState& disk_;
   ExpiryClock& expiry_;
   std::map<uint32_t, uint64_t> expired_bytes_;  // by partition, since space was last given back
-  bool is_waiting_ = false;                     // for its timer, or for the disk
-  bool is_started_ = false;
   // A low disk is rewritten whatever that may gain, but ever more seldom while it stays low.
   Instant rewrite_at_{};
   Duration rewrite_pause_ = kInterval;
+  TaskGroup watching_{runtime_};
+  TaskGroup shedding_{runtime_};
 };
 
 }  // namespace torc::node
