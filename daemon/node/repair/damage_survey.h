@@ -5,42 +5,35 @@
 
 #include <cstdint>
 
+#include "daemon/node/base/await.h"
 #include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/disk_state.h"
 #include "daemon/node/base/owners.h"
-#include "daemon/node/base/runtime.h"
 
 namespace torc::node {
 
-class DamageSurvey final : public Part {
+class DamageSurvey {
  public:
   DamageSurvey(Runtime& runtime, const ClusterState& cluster, DiskState& disk)
       : runtime_(runtime), cluster_(cluster), disk_(disk) {}
 
   // The store has reported damage. REQUIRES: the view is set.
-  void start() { read_from(0); }
-  bool is_running() const { return reads_ > 0; }
-  void on_storage_done(uint64_t cookie, storage::StorageResult& result) override {
-    --reads_;
-    const auto partition = static_cast<uint32_t>(cookie);
-    disk_.note_read(partition, result.status, false);
-    read_from(partition + 1);
-  }
+  void start() { surveys_.start(survey()); }
+  bool is_running() const { return !surveys_.empty(); }
 
  private:
-  void read_from(uint32_t partition) {
-    for (; partition < cluster_.view->partitions(); ++partition) {
+  Task<> survey() {
+    for (uint32_t partition = 0; partition < cluster_.view->partitions(); ++partition) {
       if (!contains(cluster_.view->owners(partition), cluster_.self)) continue;
-      ++reads_;
-      return runtime_.submit(*this, partition,
-                             storage::ReadBlock{.partitions = {partition}, .records_max = 1});
+      const storage::ReadBlock first{.partitions = {partition}, .records_max = 1};
+      disk_.note_read(partition, (co_await result_of(runtime_, first)).status, false);
     }
   }
 
   Runtime& runtime_;
   const ClusterState& cluster_;
   DiskState& disk_;
-  uint32_t reads_ = 0;  // at the store
+  TaskGroup surveys_{runtime_};
 };
 
 }  // namespace torc::node
