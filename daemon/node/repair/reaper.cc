@@ -4,6 +4,7 @@
 #include <functional>
 #include <iterator>
 
+#include "daemon/node/repair/next_page.h"
 #include "daemon/node/values/key_events.h"
 #include "storage/field_lifetimes.h"
 
@@ -15,8 +16,9 @@ void Reaper::on_view_changed() {
   const bool is_on = (in_effect(view.event_classes()) & (kExpiredEvents | event_class('g'))) != 0;
   if (grace_until_ == kNever) grace_until_ = runtime_.now.at + (is_on ? kGrace : Duration());
   if (!is_on) {
-    if (timer_ == 0) return;
-    runtime_.deadlines.cancel(std::exchange(timer_, 0));
+    if (ticking_.empty()) return;
+    ticking_.cancel();
+    reading_.cancel();
     replica_.on_record = nullptr;
     by_key_ = {};
     queue_.clear();
@@ -25,11 +27,7 @@ void Reaper::on_view_changed() {
     disk_.reaped_until_ms = UINT64_MAX;
     return;
   }
-  if (timer_ == 0) {
-    replica_.on_record = std::bind_front(&Reaper::note, this);
-    // By then the disk has the stores that it was not told of.
-    timer_ = runtime_.deadlines.set(runtime_.now.at + 5 * kTick, *this, 0);
-  }
+  if (ticking_.empty()) ticking_.start(tick());
   unread_from_.resize(view.partitions());
   for (uint32_t partition = 0; partition < view.partitions(); ++partition) {
     std::optional<uint64_t>& unread = unread_from_[partition];
@@ -81,16 +79,20 @@ void Reaper::forget(Queue::iterator at) {
   queue_.erase(at);
 }
 
-void Reaper::on_deadline(uint64_t /*cookie*/) {
-  timer_ = runtime_.deadlines.set(runtime_.now.at + kTick, *this, 0);
-  reap();
-  uint64_t earliest = std::min({expiry_.past_ms(), reading_ ? reading_from_ : kAllRead,
-                                queue_.empty() ? kAllRead : queue_.begin()->first});
-  for (const std::optional<uint64_t>& unread : unread_from_)
-    earliest = std::min(earliest, unread.value_or(kAllRead));
-  // The margin is for those that are running, or wait for their next try.
-  disk_.reaped_until_ms = earliest - std::min(earliest, 2 * kRetryMs);
-  if (!reading_) read_next();
+Task<> Reaper::tick() {
+  replica_.on_record = std::bind_front(&Reaper::note, this);
+  co_await wait_for(runtime_, 5 * kTick);  // then the disk has the stores that it was not told of
+  while (true) {
+    reap();
+    uint64_t earliest = std::min({expiry_.past_ms(), reading_.empty() ? kAllRead : reading_from_,
+                                  queue_.empty() ? kAllRead : queue_.begin()->first});
+    for (const std::optional<uint64_t>& unread : unread_from_)
+      earliest = std::min(earliest, unread.value_or(kAllRead));
+    // The margin is for those that are running, or wait for their next try.
+    disk_.reaped_until_ms = earliest - std::min(earliest, 2 * kRetryMs);
+    if (reading_.empty()) reading_.start(read_partitions());
+    co_await wait_for(runtime_, kTick);
+  }
 }
 
 void Reaper::reap() {
@@ -122,44 +124,43 @@ void Reaper::reap() {
   }
 }
 
-void Reaper::read_next() {
-  constexpr uint32_t kPageKeys = 4096;
-  constexpr uint32_t kPageBytes = 256 << 10;
+std::optional<uint32_t> Reaper::next_partition() {
   const std::optional<uint64_t> now_ms = expiry_.now_ms();
-  if (!now_ms || is_stopped_ || disk_.is_doubtful || runtime_.now.at < grace_until_) return;
+  if (!now_ms || is_stopped_ || disk_.is_doubtful || runtime_.now.at < grace_until_) return {};
   // A full queue takes only what is due before its last.
   uint64_t until = *now_ms + kReadAheadMs;
   if (bytes_ > runtime_.config.repair.expiry_queue_bytes / 4 * 3)
     until = std::min(until, std::max(queue_.rbegin()->first, 2 * kTurnMs + 1) - 2 * kTurnMs);
   for (size_t i = 0; i < unread_from_.size(); ++i) {
     next_partition_ = (next_partition_ + 1) % static_cast<uint32_t>(unread_from_.size());
-    std::optional<uint64_t>& unread = unread_from_[next_partition_];
-    if (unread.value_or(kAllRead) >= until) continue;
-    reading_from_ = *std::exchange(unread, kAllRead);
-    // With a time it passes over the pages of collections.
-    reading_ = storage::ReadPage{next_partition_, 0, kPageKeys, kPageBytes, std::nullopt, 1};
-    reading_->shows_first_expiry = true;
-    return runtime_.submit(*this, 0, *reading_);
+    if (unread_from_[next_partition_].value_or(kAllRead) < until) return next_partition_;
   }
+  return {};
 }
 
-void Reaper::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
-  storage::ReadPage read = *std::exchange(reading_, std::nullopt);
-  if (timer_ == 0) return;
-  if (!result.status.ok()) {
-    if (std::optional<uint64_t>& unread = unread_from_[read.partition])
-      unread = std::min(*unread, expiry_.past_ms() + kReadAheadMs + kRetryMs);
-    return;
+Task<> Reaper::read_partitions() {
+  constexpr uint32_t kPageKeys = 4096;
+  constexpr uint32_t kPageBytes = 256 << 10;
+  while (const std::optional<uint32_t> partition = next_partition()) {
+    reading_from_ = *std::exchange(unread_from_[*partition], kAllRead);
+    // With a time it passes over the pages of collections.
+    storage::ReadPage read{*partition, 0, kPageKeys, kPageBytes, std::nullopt, 1};
+    read.shows_first_expiry = true;
+    for (bool has_more = true; has_more;) {
+      const storage::StorageResult result = co_await result_of(runtime_, read);
+      if (!result.status.ok()) {
+        if (std::optional<uint64_t>& unread = unread_from_[*partition])
+          unread = std::min(*unread, expiry_.past_ms() + kReadAheadMs + kRetryMs);
+        co_return;
+      }
+      const auto& page = std::get<storage::ReadPageResult>(result.value);
+      for (const auto& [key, outline] : page.keys) {
+        const auto record = storage::RecordView::parse(outline);
+        if (record && record->expires_at() != 0) note(*partition, key, *record);
+      }
+      has_more = move_behind(page, read);
+    }
   }
-  const auto& page = std::get<storage::ReadPageResult>(result.value);
-  for (const auto& [key, outline] : page.keys) {
-    const auto record = storage::RecordView::parse(outline);
-    if (record && record->expires_at() != 0) note(read.partition, key, *record);
-  }
-  if (!page.is_cut && page.next == storage::kPositionsEnd) return read_next();
-  read.after = page.is_cut ? std::optional(page.keys.last_key()) : std::nullopt;
-  read.from = read.after ? storage::position_of(*read.after) : static_cast<uint32_t>(page.next);
-  runtime_.submit(*this, 0, *(reading_ = std::move(read)));
 }
 
 }  // namespace torc::node

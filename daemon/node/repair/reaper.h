@@ -15,13 +15,14 @@
 
 #include <absl/container/flat_hash_map.h>
 
+#include "daemon/node/base/await.h"
 #include "daemon/node/base/key_hash.h"
 #include "daemon/node/coordinator/coordinator.h"
 #include "daemon/node/replica/replica.h"
 
 namespace torc::node {
 
-class Reaper final : public Part {
+class Reaper {
  public:
   Reaper(Runtime& runtime, const ClusterState& cluster, DiskState& disk, const ExpiryClock& expiry,
          Replica& replica, Coordinator& coordinator)
@@ -37,8 +38,6 @@ class Reaper final : public Part {
   void read_all_again();
   // For good: the daemon drains.
   void stop() { is_stopped_ = true; }
-  void on_deadline(uint64_t cookie) override;
-  void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
 
  private:
   static constexpr Duration kTick = std::chrono::milliseconds(100);
@@ -63,8 +62,11 @@ class Reaper final : public Part {
 
   void note(uint32_t partition, std::string_view key, const storage::RecordView& record);
   void forget(Queue::iterator at);
+  Task<> tick();
   void reap();
-  void read_next();
+  // Whose unread expiries are near.
+  std::optional<uint32_t> next_partition();
+  Task<> read_partitions();
 
   Runtime& runtime_;
   const ClusterState& cluster_;
@@ -74,16 +76,16 @@ class Reaper final : public Part {
   Coordinator& coordinator_;
   bool is_stopped_ = false;
   Instant grace_until_ = kNever;
-  Deadlines::Handle timer_ = 0;  // none: it is off
   Queue queue_;
   absl::flat_hash_map<std::string_view, Queue::iterator, KeyHash> by_key_;
   size_t bytes_ = 0;
   // By partition: the earliest expiry that the queue may lack. None: this daemon is no owner.
   std::vector<std::optional<uint64_t>> unread_from_;
-  std::optional<storage::ReadPage> reading_;
-  uint64_t reading_from_ = 0;  // what was unread of that partition
+  uint64_t reading_from_ = 0;  // what was unread of the partition that is being read
   uint32_t next_partition_ = 0;
   size_t running_ = 0;
+  TaskGroup reading_{runtime_};
+  TaskGroup ticking_{runtime_};  // none: it is off
 };
 
 }  // namespace torc::node
