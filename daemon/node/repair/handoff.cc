@@ -15,13 +15,21 @@ std::pair<std::string, std::string> Handoff::encode_log() const {
   return {std::string(kLogName), log_.SerializeAsString()};
 }
 
-void Handoff::start() {
+Task<> Handoff::load() {
   disk_.kept_hlc = kAnyAge;
-  runtime_.submit(*this, kLog, storage::ReadMeta{{std::string(kLogName)}});
-}
-
-void Handoff::look_at(Instant time) {
-  if (timer_ == 0) timer_ = runtime_.deadlines.set(time, *this, 0);
+  const storage::ReadMeta read{{std::string(kLogName)}};
+  storage::StorageResult result = co_await result_of(runtime_, read);
+  while (!result.status.ok()) {
+    co_await wait_for(runtime_, kRetry);
+    result = co_await result_of(runtime_, read);
+  }
+  if (const auto& stored = std::get<storage::ReadMetaResult>(result.value).values[0])
+    static_cast<void>(log_.ParseFromString(*stored));
+  for (uint64_t number = log_.first(); number < log_.next(); ++number) kept_.insert(number);
+  loaded_ = true;
+  is_surveyed_ = kept_.empty();
+  set_kept_hlc(kept_.empty() ? 0 : std::max(log_.kept_hlc(), kAnyAge));
+  passes_.start(make_passes());
 }
 
 void Handoff::set_kept_hlc(uint64_t hlc) {
@@ -36,7 +44,7 @@ void Handoff::follow_up() {
   if (!is_restored && !cluster_.named_in_topology(cluster_.self)->out()) return;
   if (is_restored) log_.set_restored_until(log_.next());
   log_.set_old_until(log_.next());
-  runtime_.submit(*this, kNoted, storage::WriteMeta{.values = {encode_log()}});
+  runtime_.submit(storage::WriteMeta{.values = {encode_log()}});
 }
 
 // ---- keeping ----
@@ -70,13 +78,24 @@ pb::ReplicaStatus Handoff::keep(const pb::KeptWrite& write, const storage::Recor
   const uint64_t number = log_.next();
   log_.set_next(number + 1);
   log_.set_bytes(log_.bytes() + entry.size());
-  storing_.emplace(number, asker);
   note_write(write.key(), record.version, number);
   const uint64_t hlc = record.is_only_log() ? storage::oldest_hlc(record) : record.version.hlc;
   if (disk_.kept_hlc == 0 || hlc < disk_.kept_hlc) set_kept_hlc(hlc);
-  runtime_.submit(*this, kNumbers + number,
-                  storage::WriteMeta{{{name_of(number), std::move(entry)}, encode_log()}});
+  tasks_.start(store(number, std::move(entry), asker));
   return pb::OK;
+}
+
+Task<> Handoff::store(uint64_t number, std::string entry, Asker asker) {
+  storage::WriteMeta write{{{name_of(number), std::move(entry)}, encode_log()}};
+  storing_.insert(number);
+  const bool is_stored = (co_await result_of(runtime_, std::move(write))).status.ok();
+  storing_.erase(number);
+  // A write that failed may be there all the same; then it is handed over like the others.
+  kept_.insert(number);
+  if (!is_stored)
+    std::erase_if(newest_, [&](const auto& of) { return of.second.number == number; });
+  if (passes_.empty()) passes_.start(make_passes());
+  tell(asker, is_stored ? pb::OK : pb::STORAGE_ERROR);
 }
 
 void Handoff::tell(const Asker& asker, pb::ReplicaStatus status) {
@@ -88,46 +107,27 @@ void Handoff::tell(const Asker& asker, pb::ReplicaStatus status) {
   runtime_.send_to(asker.member, asker.address, Channel::kStream, message);
 }
 
-void Handoff::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
-  if (cookie >= kNumbers) {
-    const uint64_t number = cookie - kNumbers;
-    const auto stored = storing_.extract(number);
-    // A write that failed may be there all the same; then it is handed over like the others.
-    kept_.insert(number);
-    if (!result.status.ok())
-      std::erase_if(newest_, [&](const auto& of) { return of.second.number == number; });
-    look_at(runtime_.now.at + kRetry);
-    return tell(stored.mapped(), result.status.ok() ? pb::OK : pb::STORAGE_ERROR);
-  }
-  if (cookie == kNoted) return;  // whatever is left is handed over again
-  const auto* read = std::get_if<storage::ReadMetaResult>(&result.value);
-  if (cookie == kBatch) {
-    if (!result.status.ok()) {
-      reading_.clear();
-      return look_at(runtime_.now.at + kRetry);
-    }
-    hand_over(*read);
-    reading_.clear();
-    return go_on();
-  }
-  if (!result.status.ok()) return look_at(runtime_.now.at + kRetry);
-  if (read->values[0]) static_cast<void>(log_.ParseFromString(*read->values[0]));
-  for (uint64_t number = log_.first(); number < log_.next(); ++number) kept_.insert(number);
-  loaded_ = true;
-  is_surveyed_ = kept_.empty();
-  set_kept_hlc(kept_.empty() ? 0 : std::max(log_.kept_hlc(), kAnyAge));
-  if (!kept_.empty()) look_at(runtime_.now.at + kRetry);
-}
-
 // ---- handing over ----
 
-void Handoff::on_deadline(uint64_t /*cookie*/) {
-  timer_ = 0;
-  if (!loaded_) return start();
-  if (kept_.empty() || !reading_.empty() || !running_.empty()) return;
-  // Others could not tell that an old disk keeps what the owners have had long ago.
-  if (is_leaving() && disk_.is_doubtful) return look_at(runtime_.now.at + kRetry);
-  read_batch();
+Task<> Handoff::make_passes() {
+  uint64_t position = 0;
+  for (Duration pause = kRetry; !kept_.empty();) {
+    co_await wait_for(runtime_, std::exchange(pause, kRetry));
+    // Others could not tell that an old disk keeps what the owners have had long ago.
+    if (is_leaving() && disk_.is_doubtful) continue;
+    bool is_read = true;
+    do {
+      is_read = co_await hand_over_batch(position);
+    } while (is_read && !kept_.empty() && *kept_.begin() < position);
+    if (!is_read) continue;
+    position = 0;
+    std::erase_if(newest_, [this](const auto& of) {
+      return !kept_.contains(of.second.number) && !storing_.contains(of.second.number);
+    });
+    const bool has_helped = std::exchange(has_removed_, false) || !is_surveyed_;
+    is_surveyed_ = true;
+    if (has_helped) pause = Duration(0);
+  }
 }
 
 bool Handoff::is_leaving() const {
@@ -143,16 +143,24 @@ bool Handoff::finish() {
   return is_done || disk_.is_doubtful;
 }
 
-void Handoff::read_batch() {
-  auto at = kept_.lower_bound(position_);
+Task<bool> Handoff::hand_over_batch(uint64_t& position) {
+  auto at = kept_.lower_bound(position);
   if (at == kept_.begin()) at = kept_.end();
+  std::vector<uint64_t> numbers;
   storage::ReadMeta read;
-  while (at != kept_.begin() && reading_.size() < kBatchMax) {
-    reading_.push_back(*--at);
+  while (at != kept_.begin() && numbers.size() < kBatchMax) {
+    numbers.push_back(*--at);
     read.names.push_back(name_of(*at));
   }
-  position_ = reading_.back();
-  runtime_.submit(*this, kBatch, std::move(read));
+  position = numbers.back();
+  storage::StorageResult result = co_await result_of(runtime_, std::move(read));
+  if (!result.status.ok()) co_return false;
+  auto& entries = std::get<storage::ReadMetaResult>(result.value).values;
+  TaskGroup handing(runtime_);
+  for (size_t i = 0; i < numbers.size(); ++i)
+    handing.start(hand_over(numbers[i], std::move(entries[i]).value_or("")));
+  co_await handing.join();
+  co_return true;
 }
 
 const Handoff::Newest& Handoff::note_write(const std::string& key, const storage::Version& version,
@@ -162,75 +170,52 @@ const Handoff::Newest& Handoff::note_write(const std::string& key, const storage
   return newest;
 }
 
-void Handoff::hand_over(const storage::ReadMetaResult& read) {
-  for (size_t i = 0; i < reading_.size(); ++i) {
-    pb::KeptWrite write;
-    const std::string entry = read.values[i].value_or(std::string());
-    const bool is_whole = write.ParseFromString(entry);
-    const auto record = storage::RecordView::parse(write.record());
-    if (entry.empty() || !is_whole || !record ||
-        (record->is_only_log() && storage::log_of(record->causal).updates.empty())) {
-      remove(reading_[i], entry.size());
-      continue;
-    }
-    // An older one could get a version above the newest one, also where it is passed on to.
-    const Newest& newest = note_write(write.key(), record->version, reading_[i]);
-    if (record->version < newest.version && !record->is_only_log()) {
-      if (!storing_.contains(newest.number)) remove(reading_[i], entry.size());
-      continue;
-    }
-    if (!is_surveyed_) continue;
-    running_.emplace(reading_[i], entry.size());
-    if (is_leaving()) {
-      healer_.relay(*this, reading_[i], std::move(write));
-      continue;
-    }
-    if (record->is_only_log()) {
-      healer_.hand_off(*this, reading_[i],
-                       CausalPutRequest{.key = write.key(),
-                                        .values = {},
-                                        .context = {},
-                                        .is_oversize = true,
-                                        .sent = std::string(record->causal),
-                                        .is_stale = reading_[i] < log_.restored_until(),
-                                        .kept_flush = record->flush});
-      continue;
-    }
-    PutRequest request;
-    request.key = write.key();
-    request.value = record->value;
-    request.tombstone = record->tombstone;
-    request.kept_under = record->version;
-    request.kept_flush = record->flush;
-    if (reading_[i] >= log_.old_until())
-      request.written_at_ms = storage::Hlc::to_ms(record->version.hlc);
-    if (const uint64_t at = record->expires_at(); at != 0) {
-      request.expires_at_ms = static_cast<int64_t>(at);
-    }
-    healer_.hand_off(*this, reading_[i], std::move(request));
+Task<> Handoff::hand_over(uint64_t number, std::string entry) {
+  pb::KeptWrite write;
+  const size_t bytes = entry.size();
+  const bool is_whole = write.ParseFromString(std::exchange(entry, {}));
+  const auto record = storage::RecordView::parse(write.record());
+  if (bytes == 0 || !is_whole || !record ||
+      (record->is_only_log() && storage::log_of(record->causal).updates.empty())) {
+    co_return remove(number, bytes);
   }
-}
-
-void Handoff::on_healed(uint64_t number, const Reply& reply) {
-  const auto handed = running_.extract(number);
-  const auto* failed = std::get_if<ErrorReply>(&reply);
+  // An older one could get a version above the newest one, also where it is passed on to.
+  const Newest newest = note_write(write.key(), record->version, number);
+  if (record->version < newest.version && !record->is_only_log()) {
+    if (!storing_.contains(newest.number)) remove(number, bytes);
+    co_return;
+  }
+  if (!is_surveyed_) co_return;
+  Task<Reply> handing = is_leaving() ? healer_.relay(std::move(write))
+                                     : healer_.hand_off(request_for(number, write.key(), *record));
+  write = pb::KeptWrite();  // the request has a copy
+  const Reply reply = co_await handing;
+  const auto* const failed = std::get_if<ErrorReply>(&reply);
   // The key is of the other kind, and stays so.
   const bool is_void = failed != nullptr && failed->code == ErrorReply::kWrongType;
-  if (std::holds_alternative<PutReply>(reply) || is_void) remove(number, handed.mapped());
-  go_on();
+  if (std::holds_alternative<PutReply>(reply) || is_void) remove(number, bytes);
 }
 
-void Handoff::go_on() {
-  if (!running_.empty()) return;
-  if (!kept_.empty() && *kept_.begin() < position_) return read_batch();
-  // The pass is over.
-  position_ = 0;
-  std::erase_if(newest_, [this](const auto& of) {
-    return !kept_.contains(of.second.number) && !storing_.contains(of.second.number);
-  });
-  const bool has_helped = std::exchange(has_removed_, false) || !is_surveyed_;
-  is_surveyed_ = true;
-  if (!kept_.empty()) look_at(runtime_.now.at + (has_helped ? Duration(0) : kRetry));
+Request Handoff::request_for(uint64_t number, const std::string& key,
+                             const storage::RecordView& record) const {
+  if (record.is_only_log()) {
+    return CausalPutRequest{.key = key,
+                            .values = {},
+                            .context = {},
+                            .is_oversize = true,
+                            .sent = std::string(record.causal),
+                            .is_stale = number < log_.restored_until(),
+                            .kept_flush = record.flush};
+  }
+  PutRequest request;
+  request.key = key;
+  request.value = record.value;
+  request.tombstone = record.tombstone;
+  request.kept_under = record.version;
+  request.kept_flush = record.flush;
+  if (number >= log_.old_until()) request.written_at_ms = storage::Hlc::to_ms(record.version.hlc);
+  if (record.expires_at() != 0) request.expires_at_ms = static_cast<int64_t>(record.expires_at());
+  return request;
 }
 
 void Handoff::remove(uint64_t number, size_t bytes) {
@@ -242,8 +227,8 @@ void Handoff::remove(uint64_t number, size_t bytes) {
     set_kept_hlc(0);
   }
   log_.set_first(kept_.empty() ? log_.next() - storing_.size() : *kept_.begin());
-  runtime_.submit(*this, kNoted,
-                  storage::WriteMeta{.values = {encode_log()}, .removed = {name_of(number)}});
+  // If this fails, the write is handed over again.
+  runtime_.submit(storage::WriteMeta{.values = {encode_log()}, .removed = {name_of(number)}});
 }
 
 }  // namespace torc::node

@@ -29,7 +29,7 @@
 
 namespace torc::node {
 
-class Handoff final : public Part, public HealClient {
+class Handoff {
  public:
   static constexpr std::string_view kLogName = "handoff";  // pb::HandoffLog
   static constexpr uint64_t kBytesMax = 256 << 20;         // of all writes together
@@ -40,7 +40,7 @@ class Handoff final : public Part, public HealClient {
   Handoff(Runtime& runtime, const ClusterState& cluster, DiskState& disk, Healer& healer)
       : runtime_(runtime), cluster_(cluster), disk_(disk), healer_(healer) {}
 
-  void start();
+  void start() { tasks_.start(load()); }
   // A coordinator's write.
   void on_message(const pb::Envelope& message);
   // A weak write that only this owner has had.
@@ -52,10 +52,6 @@ class Handoff final : public Part, public HealClient {
   // This daemon is no longer a member: it keeps no more writes. True once others have taken over
   // all that it kept; to be called until then, after every input.
   bool finish();
-
-  void on_healed(uint64_t number, const Reply& reply) override;
-  void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
-  void on_deadline(uint64_t cookie) override;
 
   uint64_t writes() const { return kept_.size(); }
   uint64_t bytes() const { return log_.bytes(); }
@@ -72,28 +68,28 @@ class Handoff final : public Part, public HealClient {
     uint64_t number = 0;
   };
 
-  // Cookies of the disk; anything above is the number of a write, plus this.
-  enum Task : uint64_t { kLog, kBatch, kNoted, kNumbers };
-
   static constexpr uint64_t kAnyAge = 1;  // as DiskState::kept_hlc, while that is not known
 
   static std::string name_of(uint64_t number);
+  Task<> load();
   pb::ReplicaStatus keep(const pb::KeptWrite& write, const storage::RecordView& record,
                          const Asker& asker);
+  Task<> store(uint64_t number, std::string entry, Asker asker);
   void tell(const Asker& asker, pb::ReplicaStatus status);
   std::pair<std::string, std::string> encode_log() const;
-  void look_at(Instant time);
   void set_kept_hlc(uint64_t hlc);
   bool is_leaving() const;
-  // Reads the next writes of a pass through all of them, from the last to the first.
-  void read_batch();
+  // While writes are kept: passes through all of them, from the last to the first.
+  Task<> make_passes();
+  // Those next below `position`, which it lowers. False: they cannot be read.
+  Task<bool> hand_over_batch(uint64_t& position);
   // Returns the newest write of its key that is known here. Those that a leaving member has passed
   // on come in any order, so the numbers do not tell.
   const Newest& note_write(const std::string& key, const storage::Version& version,
                            uint64_t number);
-  void hand_over(const storage::ReadMetaResult& read);
-  // With the pass, or the next one, unless something is under way.
-  void go_on();
+  Task<> hand_over(uint64_t number, std::string entry);
+  Request request_for(uint64_t number, const std::string& key,
+                      const storage::RecordView& record) const;
   void remove(uint64_t number, size_t bytes);
 
   Runtime& runtime_;
@@ -102,16 +98,14 @@ class Handoff final : public Part, public HealClient {
   Healer& healer_;
   pb::HandoffLog log_{};
   bool loaded_ = false;
-  std::map<uint64_t, Asker> storing_;  // by number
-  std::set<uint64_t> kept_;            // numbers of durable writes; some may turn out to be missing
-  uint64_t position_ = 0;              // of the pass, which goes on below it
+  std::set<uint64_t> storing_;  // numbers
+  std::set<uint64_t> kept_;     // numbers of durable writes; some may turn out to be missing
   std::map<std::string, Newest> newest_;  // by key; also those that this pass has handed over
   bool is_surveyed_ = false;              // `newest_` covers the writes from before the start
   bool has_removed_ = false;              // some write, in this pass
-  std::vector<uint64_t> reading_;         // numbers
-  std::map<uint64_t, size_t> running_;    // that are being handed over, and their bytes
   std::optional<Instant> dismissed_at_{};
-  Deadlines::Handle timer_ = 0;
+  TaskGroup passes_{runtime_};
+  TaskGroup tasks_{runtime_};
 };
 
 }  // namespace torc::node
