@@ -11,12 +11,35 @@ std::string Hints::segment_name(NodeId member, uint64_t number) {
   return std::string(kIndexName) + "/" + member.to_string() + "/" + std::to_string(number);
 }
 
-void Hints::start() {
-  runtime_.submit(*this, kIndex, storage::ReadMeta{{std::string(kIndexName)}});
+Task<> Hints::run() {
+  storage::ReadMeta read{{std::string(kIndexName)}};
+  if (const auto result = co_await result_of(runtime_, std::move(read)); result.status.ok()) {
+    const auto& stored = std::get<storage::ReadMetaResult>(result.value).values[0];
+    if (pb::HintIndex index; stored && index.ParseFromString(*stored)) {
+      for (const pb::HintLog& log : index.logs()) logs_[NodeId{log.member()}].stored = log;
+    }
+  }
+  loaded_ = true;
+  if (!logs_.empty()) look_after(kRetry);
+  while (true) {
+    co_await timer_.wait();
+    for (auto at = logs_.begin(); at != logs_.end();) {
+      const auto here = at++;
+      auto& [member, log] = *here;
+      const auto age = std::chrono::milliseconds(time_.best_time_ms() - log.stored.since_ms());
+      log.stored.keys() > 0 && time_.is_sure() && age > kAgeMax ? drop(here) : flush(member, log);
+    }
+    for (auto& [member, log] : logs_) {
+      const bool is_due = log.stored.next() > log.stored.first() && cluster_.is_live(member);
+      if (!is_due || writing_ > 0 || std::exchange(log.is_replayed, true)) continue;
+      log.replay = replay(member, log);
+      log.replay.start();
+    }
+  }
 }
 
-void Hints::look_at(Instant time) {
-  if (timer_ == 0) timer_ = runtime_.deadlines.set(time, *this, 0);
+void Hints::look_after(Duration delay) {
+  if (!timer_.is_set()) timer_.wake_at(runtime_.now.at + delay);
 }
 
 // ---- what was missed ----
@@ -28,7 +51,7 @@ void Hints::missed(NodeId owner, const std::string& key) {
   log.open.add_keys(key);
   log.open_bytes += key.size() + sizeof(uint32_t);
   if (log.open_bytes >= kSegmentBytes) flush(owner, log);
-  look_at(runtime_.now.at + kFlushDelay);
+  look_after(kFlushDelay);
 }
 
 void Hints::unanswered(uint32_t partition) {
@@ -73,7 +96,10 @@ void Hints::store(storage::WriteMeta write) {
   }
   write.values.emplace_back(std::string(kIndexName), index.SerializeAsString());
   ++writing_;
-  runtime_.submit(*this, kWritten, std::move(write));
+  runtime_.submit(std::move(write), [this](const storage::StorageResult& result) {
+    if (!result.status.ok()) comparer_.suspect_all();
+    if (--writing_ == 0) look_after(Duration(0));
+  });
 }
 
 void Hints::drop(Logs::iterator at) {
@@ -101,107 +127,46 @@ void Hints::on_view_changed() {
 }
 
 void Hints::on_liveness_changed() {
-  if (!logs_.empty()) look_at(runtime_.now.at + kFlushDelay);
+  if (!logs_.empty()) look_after(kFlushDelay);
 }
 
-void Hints::on_deadline(uint64_t /*cookie*/) {
-  timer_ = 0;
-  if (!loaded_) return look_at(runtime_.now.at + kRetry);
-  const int64_t age_max = std::chrono::duration_cast<std::chrono::milliseconds>(kAgeMax).count();
-  for (auto at = logs_.begin(); at != logs_.end();) {
-    const auto here = at++;
-    auto& [member, log] = *here;
-    if (log.stored.keys() > 0 && time_.is_sure() &&
-        time_.best_time_ms() - log.stored.since_ms() > age_max) {
-      drop(here);
-      continue;
-    }
-    flush(member, log);
+Task<> Hints::replay(NodeId member, Log& log) {
+  storage::ReadMeta read{{segment_name(member, log.stored.first())}};
+  const storage::StorageResult result = co_await result_of(runtime_, std::move(read));
+  pb::HintSegment segment;
+  bool is_healed = false;
+  if (result.status.ok()) {
+    const auto& stored = std::get<storage::ReadMetaResult>(result.value).values[0];
+    if (stored && !segment.ParseFromString(*stored)) segment.Clear();
+    is_healed = co_await heal(member, log.bucket, segment);
   }
-  for (auto& [member, log] : logs_) replay(member, log);
+  log.is_replayed = false;
+  is_healed ? end_segment(member, log, segment) : look_after(kRetry);
 }
 
-void Hints::replay(NodeId member, Log& log) {
-  if (log.stored.next() == log.stored.first() || !cluster_.is_live(member)) {
-    return;
+Task<bool> Hints::heal(NodeId member, TokenBucket& bucket, const pb::HintSegment& segment) {
+  Healer::Window heals(healer_, kReplayingMax);
+  int left = segment.keys_size();
+  for (; left > 0 && cluster_.is_live(member); --left) {
+    if (bucket.free_at() > runtime_.now.at) co_await wait_until(runtime_, bucket.free_at());
+    bucket.take(1, kReplayedPerSecond, runtime_.now.at);
+    Command heal{.request = HealRequest{.key = segment.keys(left - 1), .member = member}};
+    if (!co_await heals.add(std::move(heal))) break;
   }
-  if (log.replaying.empty() && log.running == 0) {
-    if (writing_ > 0) return;
-    if (!std::exchange(log.reading, true)) {
-      reading_.push_back(member);
-      runtime_.submit(*this, kSegment,
-                      storage::ReadMeta{{segment_name(member, log.stored.first())}});
-    }
-    return;
-  }
-  while (!log.replaying.empty() && log.running < kReplayingMax) {
-    if (log.bucket.free_at() > runtime_.now.at) return look_at(log.bucket.free_at());
-    log.bucket.take(1, kReplayedPerSecond, runtime_.now.at);
-    ++log.running;
-    healer_.heal(*this, member.value, {.key = log.replaying.back(), .member = member});
-    log.replaying.pop_back();
-  }
+  co_return co_await heals.join() && left == 0;
 }
 
-void Hints::on_healed(uint64_t cookie, const Reply& reply) {
-  const auto at = logs_.find(NodeId{cookie});
-  if (at == logs_.end() || at->second.running == 0) return;
-  Log& log = at->second;
-  --log.running;
-  if (std::holds_alternative<ErrorReply>(reply)) {
-    // The segment is read again, later.
-    log.replaying.clear();
-    log.failed = true;
-    return look_at(runtime_.now.at + kRetry);
-  }
-  if (!log.replaying.empty() || log.running > 0) return replay(at->first, log);
-  if (std::exchange(log.failed, false)) return look_at(runtime_.now.at + kRetry);
-  end_segment(at->first, log);
-}
-
-void Hints::end_segment(NodeId member, Log& log) {
-  const std::string name = segment_name(member, log.stored.first());
-  log.stored.set_first(log.stored.first() + 1);
-  log.stored.set_keys(log.stored.keys() - std::min(log.stored.keys(), log.segment_keys));
-  log.stored.set_bytes(log.stored.bytes() - std::min(log.stored.bytes(), log.segment_bytes));
-  if (log.stored.first() == log.stored.next()) {
-    log.stored.set_keys(0);
-    log.stored.set_bytes(0);
+void Hints::end_segment(NodeId member, Log& log, const pb::HintSegment& segment) {
+  pb::HintLog& stored = log.stored;
+  const std::string name = segment_name(member, stored.first());
+  stored.set_first(stored.first() + 1);
+  stored.set_keys(stored.keys() - std::min<uint64_t>(stored.keys(), segment.keys().size()));
+  stored.set_bytes(stored.bytes() - std::min<uint64_t>(stored.bytes(), segment.ByteSizeLong()));
+  if (stored.first() == stored.next()) {
+    stored.set_keys(0);
+    stored.set_bytes(0);
   }
   store({.values = {}, .removed = {name}});
-  replay(member, log);
-}
-
-void Hints::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
-  if (cookie == kWritten) {
-    if (!result.status.ok()) comparer_.suspect_all();
-    if (--writing_ == 0) look_at(runtime_.now.at);
-    return;
-  }
-  const auto* read = std::get_if<storage::ReadMetaResult>(&result.value);
-  if (cookie == kIndex) {
-    loaded_ = true;
-    pb::HintIndex index;
-    if (result.status.ok() && read->values[0] && index.ParseFromString(*read->values[0])) {
-      for (const pb::HintLog& log : index.logs()) logs_[NodeId{log.member()}].stored = log;
-    }
-    if (!logs_.empty()) look_at(runtime_.now.at + kRetry);
-    return;
-  }
-  const NodeId member = reading_.front();
-  reading_.erase(reading_.begin());
-  const auto at = logs_.find(member);
-  if (at == logs_.end() || !at->second.reading) return;
-  Log& log = at->second;
-  log.reading = false;
-  if (!result.status.ok()) return look_at(runtime_.now.at + kRetry);
-  pb::HintSegment segment;
-  if (read->values[0] && !segment.ParseFromString(*read->values[0])) segment.Clear();
-  log.replaying.assign(segment.keys().begin(), segment.keys().end());
-  log.segment_keys = log.replaying.size();
-  log.segment_bytes = segment.ByteSizeLong();
-  if (log.replaying.empty()) return end_segment(member, log);
-  replay(member, log);
 }
 
 uint64_t Hints::keys() const {

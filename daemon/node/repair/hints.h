@@ -8,7 +8,6 @@
 #include <map>
 #include <string>
 #include <unordered_set>
-#include <vector>
 
 #include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/key_hash.h"
@@ -22,7 +21,7 @@
 
 namespace torc::node {
 
-class Hints final : public Part, public HealClient {
+class Hints {
  public:
   static constexpr std::string_view kIndexName = "hints";
   static constexpr size_t kSegmentBytes = 64 << 10;
@@ -39,7 +38,7 @@ class Hints final : public Part, public HealClient {
         Comparer& comparer)
       : runtime_(runtime), cluster_(cluster), time_(time), healer_(healer), comparer_(comparer) {}
 
-  void start();
+  void start() { tasks_.start(run()); }
   void on_view_changed();
   void on_liveness_changed();
   void on_peer_lost(const Address& peer);
@@ -47,10 +46,6 @@ class Hints final : public Part, public HealClient {
   // As MissedWrites tells.
   void missed(NodeId owner, const std::string& key);
   void unanswered(uint32_t partition);
-
-  void on_healed(uint64_t cookie, const Reply& reply) override;
-  void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
-  void on_deadline(uint64_t cookie) override;
 
   uint64_t keys() const;
   uint64_t bytes() const;
@@ -62,28 +57,24 @@ class Hints final : public Part, public HealClient {
     pb::HintSegment open{};
     size_t open_bytes = 0;
     std::unordered_set<std::string, KeyHash> open_keys{};  // each once
-    // The oldest segment, while its keys are replayed.
-    std::vector<std::string> replaying{};
-    uint64_t segment_keys = 0;  // of that segment
-    uint64_t segment_bytes = 0;
-    size_t running = 0;
-    bool reading = false;
-    bool failed = false;  // some key could not be healed
     TokenBucket bucket{};
+    bool is_replayed = false;  // by this task, which ends with the log
+    Task<> replay{};
   };
   using Logs = std::map<NodeId, Log>;
 
-  // Cookies of the disk.
-  enum Task : uint64_t { kIndex, kWritten, kSegment };
-
   static std::string segment_name(NodeId member, uint64_t number);
+  // Loads the index; then flushes and replays the logs whenever the timer says.
+  Task<> run();
+  void look_after(Duration delay);
   void flush(NodeId member, Log& log);
   void store(storage::WriteMeta write);
-  void replay(NodeId member, Log& log);
-  void end_segment(NodeId member, Log& log);
+  // Its oldest segment, which is read again later if that fails.
+  Task<> replay(NodeId member, Log& log);
+  Task<bool> heal(NodeId member, TokenBucket& bucket, const pb::HintSegment& segment);
+  void end_segment(NodeId member, Log& log, const pb::HintSegment& segment);
   // Forgets the log; the partitions that it may be about are compared instead.
   void drop(Logs::iterator at);
-  void look_at(Instant time);
 
   Runtime& runtime_;
   const ClusterState& cluster_;
@@ -92,13 +83,13 @@ class Hints final : public Part, public HealClient {
   Comparer& comparer_;
   Logs logs_;
   bool loaded_ = false;
-  size_t writing_ = 0;           // requests to the disk; no segment is read before they are done
-  std::vector<NodeId> reading_;  // members whose segments the disk was asked for, in order
+  size_t writing_ = 0;  // requests to the disk; no segment is read before they are done
   // Partitions with unanswered writes, in this span of time and the one before.
   PartitionSet unanswered_;
   PartitionSet unanswered_before_;
   Instant unanswered_since_{};
-  Deadlines::Handle timer_ = 0;
+  Timer timer_{runtime_};
+  TaskGroup tasks_{runtime_};
 };
 
 }  // namespace torc::node
