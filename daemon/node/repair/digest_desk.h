@@ -5,7 +5,7 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
+#include <list>
 #include <map>
 #include <utility>
 #include <vector>
@@ -22,9 +22,9 @@
 
 namespace torc::node {
 
-class DigestDesk final : public Part {
+class DigestDesk {
  public:
-  static constexpr size_t kTasksMax = 32;  // more are told to ask again
+  static constexpr size_t kOrdersMax = 32;  // more are told to ask again
   // Purging is behind when a partition has so many times more garbage than other records, and all
   // partitions would have so much. With short lifetimes, a pass then takes twice the purge age.
   static constexpr uint64_t kOverdueFactor = 2;
@@ -50,12 +50,10 @@ class DigestDesk final : public Part {
 
   void on_view_changed();
   void forget() { remembered_.assign(remembered_.size(), {}); }
-  void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
 
  private:
-  struct Task {
+  struct Order {
     Address sender{};  // none: this daemon
-    uint64_t cookie = 0;
     uint64_t round = 0;
     uint64_t epoch = 0;
     uint32_t partition = 0;
@@ -65,10 +63,7 @@ class DigestDesk final : public Part {
     uint32_t writes = 0;  // of the partition, when it began
     storage::PartitionDigest digest{};
     storage::PurgeMark swept{};
-    bool has_old = true;           // the digest was read under this mark
-    uint64_t purged_to = 0;        // the position behind the piece that is being purged
-    uint64_t purged_records = 0;   // in that piece
-    uint64_t expired_records = 0;  // of these
+    bool has_old = true;  // the digest was read under this mark
   };
   // Of one leaf.
   struct Remembered {
@@ -80,20 +75,17 @@ class DigestDesk final : public Part {
     Instant read_at{};
   };
 
-  // OK when a task may begin.
+  // OK when an order may begin.
   pb::DigestReply::Status check(const Address& sender, uint64_t epoch, uint32_t partition) const;
   bool is_closed(const storage::PurgeMark& mark, uint64_t close);
   bool owns(uint64_t epoch, uint32_t partition) const;
-  const Remembered* remembered(const Task& task, uint32_t leaves) const;
-  void begin(Task task, uint32_t leaves);
-  void read_on(Task& task, uint64_t from);
-  void find_garbage(Task& task, uint64_t from);
-  void note_garbage(const Task& task);
-  void on_digest(Task& task, const storage::ReadDigestResult& read);
-  void purge(Task& task, storage::PurgeRecords found);
-  void on_purged(Task& task);
-  void finish(const Task& task, pb::DigestReply::Status status);
-  void reply(const Task& task, pb::DigestReply::Status status);
+  const Remembered* remembered(const Order& order, uint32_t leaves) const;
+  // Answers the orders of a partition, one after the other.
+  Task<> work_off(uint32_t partition);
+  Task<pb::DigestReply::Status> read_digest(Order& order);
+  void note_garbage(const Order& order);
+  Task<pb::DigestReply::Status> purge(const Order& order);
+  void reply(const Order& order, pb::DigestReply::Status status);
 
   Runtime& runtime_;
   const ClusterState& cluster_;
@@ -104,12 +96,12 @@ class DigestDesk final : public Part {
   LeftoverCollector& leftovers_;
   TopologyHooks& hooks_;
   Shedder shedder_;
-  std::deque<Task> tasks_;  // the first one of each partition runs
-  uint64_t last_cookie_ = 0;
+  std::list<Order> orders_;             // the first one of each partition runs
   std::vector<Remembered> remembered_;  // by partition
   // What the last digest has seen of it, so that a purge need not read the partition again.
   std::map<uint32_t, storage::PurgeRecords> garbage_;
   std::vector<pb::Envelope> replies_;
+  TaskGroup workers_{runtime_};
 };
 
 }  // namespace torc::node

@@ -24,6 +24,7 @@ storage::StorageRequest purge_after(storage::PartitionDigest digest) {
       .status = {},
       .value = storage::ReadDigestResult{.digest = digest, .next = storage::kPositionsEnd}};
   context.runtime.complete(read);
+  context.runtime.scheduler.run();
   message.mutable_purge_request()->set_epoch(1);
   desk.on_request(message);
   return env.submitted.at(0);
