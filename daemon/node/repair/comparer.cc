@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -13,7 +14,6 @@ namespace torc::node {
 namespace {
 
 constexpr size_t kSalvagedMax = 1024;  // keys that are read at once
-constexpr uint64_t kCookieMask = UINT32_MAX;
 
 }  // namespace
 
@@ -24,14 +24,8 @@ void Comparer::start() {
   const RepairConfig& repair = runtime_.config.repair;
   const bool is_alone = cluster_.view->has_one_member();
   pass_at_ = runtime_.now.at + (is_alone ? repair.settle_time : repair.pass_interval);
-  look_at(pass_at_);
-}
-
-void Comparer::look_at(Instant time) {
-  if (timer_ != 0 && looks_at_ <= time) return;
-  runtime_.deadlines.cancel(timer_);
-  looks_at_ = time;
-  timer_ = runtime_.deadlines.set(time, *this, 0);
+  timer_.wake_at(pass_at_);
+  tasks_.start(begin_rounds());
 }
 
 void Comparer::on_view_changed() {
@@ -58,7 +52,7 @@ void Comparer::suspect(uint32_t partition) {
   healed_at_.erase(partition);
   for (Round& round : rounds_) round.is_suspected |= round.partition == partition;
   equal_at_[partition] = 0;
-  look_at(runtime_.now.at + kAskAgain);
+  timer_.wake_at(runtime_.now.at + kAskAgain);
 }
 
 void Comparer::suspect_all() {
@@ -72,7 +66,7 @@ void Comparer::suspect_all() {
 void Comparer::pass_soon() {
   pass_at_ = std::min(pass_at_, runtime_.now.at + runtime_.config.repair.settle_time);
   is_next_due_ = next_ != 0;
-  look_at(pass_at_);
+  timer_.wake_at(pass_at_);
 }
 
 void Comparer::on_request(RequestId id, const RepairRequest& request) {
@@ -155,23 +149,18 @@ std::optional<uint32_t> Comparer::next_partition() {
   return std::nullopt;
 }
 
-void Comparer::on_deadline(uint64_t /*cookie*/) {
-  timer_ = 0;
-  const Instant now = runtime_.now.at;
-  if (disk_.skips_damage && now - own_advanced_at_ >= kOwnPatience) own_.clear();
-  give_up_if([now](const Round& round) { return round.is_asking() && now >= round.ends_at; });
-  for (Round& round : rounds_) {
-    if (!round.is_asking()) continue;  // the Healer and the disk always answer
-    round.ask_at <= now ? ask(round) : look_at(round.ask_at);
-  }
-  // The end of a round makes it look again.
-  while (has_room() && begin_next()) {
+Task<> Comparer::begin_rounds() {
+  while (true) {
+    co_await timer_.wait();  // the end of a round sets it, too
+    ended_.clear();
+    if (disk_.skips_damage && runtime_.now.at - own_advanced_at_ >= kOwnPatience) own_.clear();
+    while (has_room() && begin_next()) {
+    }
   }
 }
 
 bool Comparer::has_room() const {
-  const auto purges = [](const Round& round) { return round.stage == Stage::kPurging; };
-  const bool has_garbage = !to_purge_.empty() || std::ranges::any_of(rounds_, purges);
+  const bool has_garbage = !to_purge_.empty() || std::ranges::any_of(rounds_, &Round::purges);
   return rounds_.size() < (has_garbage ? kRoundsMax : 1);
 }
 
@@ -182,17 +171,18 @@ bool Comparer::begin_next() {
   if (!to_purge_.empty() && to_purge_.front().close < purge_hlc()) {
     if (has_round(to_purge_.front().partition)) return false;
     rounds_.splice(rounds_.end(), to_purge_, to_purge_.begin());
-    purge(rounds_.back());
+    (rounds_.back().task = run(rounds_.back())).start();
     return true;
   }
-  if (!to_purge_.empty()) look_at(runtime_.now.at + std::chrono::milliseconds(kFenceStepMs) / 4);
+  if (!to_purge_.empty())
+    timer_.wake_at(runtime_.now.at + std::chrono::milliseconds(kFenceStepMs) / 4);
   if (runtime_.now.at < bucket_.free_at()) {
-    look_at(bucket_.free_at());
+    timer_.wake_at(bucket_.free_at());
     return false;
   }
   const std::optional<uint32_t> partition = next_partition();
   if (!partition) {
-    look_at(failed_.empty() ? pass_at_ : std::min(pass_at_, retry_at_));
+    timer_.wake_at(failed_.empty() ? pass_at_ : std::min(pass_at_, retry_at_));
     return false;
   }
   if (has_round(*partition)) {
@@ -205,15 +195,11 @@ bool Comparer::begin_next() {
 
 void Comparer::give_up_if(const std::function<bool(const Round&)>& holds) {
   for (auto next = rounds_.begin(); next != rounds_.end();) {
-    const Round& round = *next++;
-    if (holds(round)) finish(round, false);
+    Round& round = *next++;
+    if (!holds(round)) continue;
+    round.task = {};
+    finish(round, Outcome::kFailed);
   }
-}
-
-Comparer::Round* Comparer::find_round(uint64_t number, uint64_t mask) {
-  const auto found = std::ranges::find(rounds_, number,
-                                       [mask](const Round& round) { return round.number & mask; });
-  return found == rounds_.end() ? nullptr : &*found;
 }
 
 uint64_t Comparer::purge_hlc() {
@@ -226,14 +212,13 @@ uint64_t Comparer::purge_hlc() {
 
 void Comparer::begin(uint32_t partition) {
   const ClusterView& view = *cluster_.view;
-  Round& round = rounds_.emplace_back(Round{});
-  round.number = ++last_number_;
+  Round& round = rounds_.emplace_back(runtime_);
   round.partition = partition;
   round.epoch = view.epoch();
   round.writes = replica_.writes_of(partition);
   round.ends_at = runtime_.now.at + kRoundMax;
   round.owners = living_owners(partition);
-  if (round.owners.empty()) return finish(round, false);
+  if (round.owners.empty()) return finish(round, Outcome::kFailed);
   const auto now_ms = expiry_.now_ms();
   if (round.owners.size() == view.owners(partition).size() && now_ms) {
     round.mark.hlc = purge_hlc();
@@ -242,14 +227,20 @@ void Comparer::begin(uint32_t partition) {
     round.mark.expired_ms =
         std::min({expiry_.floor(), *now_ms, disk_.reaped_until_ms}) / kFenceStepMs * kFenceStepMs;
   }
-  ask(round);
+  (round.task = run(round)).start();
 }
 
-void Comparer::ask(Round& round) {
+Task<> Comparer::run(Round& round) {
+  Task<Outcome> work = round.purges ? purge(round) : compare(round);
+  finish(round, co_await work);
+}
+
+pb::Envelope Comparer::message_of(const Round& round) const {
   pb::Envelope message;
-  if (round.stage == Stage::kPurging) {
+  message.set_from(cluster_.self.value);
+  if (round.purges) {
     pb::PurgeRequest& order = *message.mutable_purge_request();
-    order.set_round(round.number);
+    order.set_round(*round.question);
     order.set_epoch(round.epoch);
     order.set_partition(round.partition);
     order.set_purge_hlc(round.mark.hlc);
@@ -257,7 +248,7 @@ void Comparer::ask(Round& round) {
     order.set_close(round.close);
   } else {
     pb::DigestRequest& question = *message.mutable_digest_request();
-    question.set_round(round.number);
+    question.set_round(*round.question);
     question.set_epoch(round.epoch);
     question.set_partition(round.partition);
     question.set_leaves(round.leaves);
@@ -266,79 +257,81 @@ void Comparer::ask(Round& round) {
     question.set_swept_hlc(round.swept.hlc);
     question.set_swept_expired_ms(round.swept.expired_ms);
   }
-  for (const NodeId owner : round.owners) {
-    if (round.comparison.has(owner)) continue;
-    if (owner == cluster_.self) {
-      message.set_from(cluster_.self.value);
-      desk_.on_request(message);
-    } else {
-      runtime_.send(cluster_.address_of(owner), Channel::kStream, message);
+  return message;
+}
+
+Task<bool> Comparer::ask(Round& round) {
+  round.question = ++last_number_;
+  round.comparison.clear();
+  round.refuser = {};
+  pb::Envelope message = message_of(round);
+  do {
+    for (const NodeId owner : round.owners) {
+      if (round.comparison.has(owner)) continue;
+      if (owner == cluster_.self) {
+        desk_.on_request(message);
+      } else {
+        runtime_.send(cluster_.address_of(owner), Channel::kStream, message);
+      }
     }
-  }
-  round.ask_at = runtime_.now.at + kAskAgain;
-  look_at(round.ask_at);
+    co_await round.timer.wait(runtime_.now.at + kAskAgain);
+  } while (round.question && runtime_.now.at < round.ends_at);
+  co_return !round.question;
 }
 
 void Comparer::on_reply(const pb::Envelope& message) {
   const pb::DigestReply& reply = message.digest_reply();
   const NodeId from{message.from()};
-  Round* const asking = find_round(reply.round());
-  if (asking == nullptr || !contains(asking->owners, from)) return;
-  Round& round = *asking;
-  if (!round.is_asking()) return;  // to a question that was sent twice
-  const bool purges = round.stage == Stage::kPurging;
+  const auto round = std::ranges::find(rounds_, std::optional(reply.round()), &Round::question);
+  if (round == rounds_.end() || !contains(round->owners, from)) return;
   if (reply.status() == pb::DigestReply::REFUSED) {
-    // This store is about to be set aside, and may have the last copy of what that owner has lost.
-    const bool hands_over = own_.contains(round.partition) && !purges &&
-                            (from != cluster_.self || disk_.unreadable.contains(round.partition));
-    return hands_over ? go_on_without(round, from) : finish_unequal(round);
+    round->refuser = from;
+  } else {
+    if (reply.status() != (round->purges ? pb::DigestReply::PURGED : pb::DigestReply::OK)) return;
+    if (!round->purges && reply.live_size() != static_cast<int>(round->leaves)) return;
+    round->comparison.add(from, reply);
+    if (round->comparison.size() < round->owners.size()) return;
   }
-  if (reply.status() != (purges ? pb::DigestReply::PURGED : pb::DigestReply::OK)) return;
-  if (!purges && reply.live_size() != static_cast<int>(round.leaves)) return;  // a late one
-  round.comparison.add(from, reply);
-  if (round.comparison.size() < round.owners.size()) return;
-  if (purges) return finish(round, true);
-  on_digests(round);
+  round->question.reset();
+  round->timer.wake();
 }
 
-void Comparer::on_digests(Round& round) {
+Task<Comparer::Outcome> Comparer::compare(Round& round) {
+  using enum Outcome;
   const Comparison& told = round.comparison;
-  // Waste is read as fast as it was written, or it would pile up.
-  const uint64_t waste = std::min(told.waste_bytes_max(), told.bytes_max());
-  throttle_.take(bucket_, told.bytes_max() - (round.mark.hlc != 0 ? waste : 0));
-  if (round.is_damaged) return round.left_out.empty() ? finish_unequal(round) : salvage(round);
-  round.differing = round.comparison.differing_leaves();
-  if (!round.differing.empty() && !told.is_swept_alike() && round.swept != told.swept_max()) {
-    // An owner has missed a purge, and no repair could give its garbage back to the others.
-    round.swept = told.swept_max();
-    round.number = ++last_number_;
-    round.comparison.clear();
-    return ask(round);
-  }
-  if (round.stage == Stage::kDigests) {
-    pass_bytes_ += told.bytes_max();
-    pass_waste_bytes_ += waste;
-  }
-  const bool purges = queue_purge(round);
-  if (round.differing.empty())
-    return round.left_out.empty() ? finish(round, true) : finish_unequal(round);
-  // Under load the newest records always differ. If they still do when they are old, they are
-  // healed.
-  if ((is_routine(round) && told.is_old_equal()) ||
-      (purges && !runtime_.keeps(Rule::kEqualGarbage)))
-    return finish(round, true);
-  if (round.stage == Stage::kDigests) {
-    const uint64_t wanted = round.comparison.records_max() / kRecordsPerLeaf + 1;
-    round.stage = Stage::kLeaves;
+  while (co_await ask(round)) {
+    if (round.refuser) {
+      if (goes_on_without_refuser(round)) continue;
+      co_return kUnequal;
+    }
+    // Waste is read as fast as it was written, or it would pile up.
+    const uint64_t waste = std::min(told.waste_bytes_max(), told.bytes_max());
+    throttle_.take(bucket_, told.bytes_max() - (round.mark.hlc != 0 ? waste : 0));
+    if (round.is_damaged && round.left_out.empty()) co_return kUnequal;
+    if (round.is_damaged) co_return co_await salvage(round);
+    round.differing = told.differing_leaves();
+    if (!round.differing.empty() && !told.is_swept_alike() && round.swept != told.swept_max()) {
+      // An owner has missed a purge, and no repair could give its garbage back to the others.
+      round.swept = told.swept_max();
+      continue;
+    }
+    if (round.leaves == 1) {
+      pass_bytes_ += told.bytes_max();
+      pass_waste_bytes_ += waste;
+    }
+    const bool purges = queue_purge(round);
+    if (round.differing.empty()) co_return round.left_out.empty() ? kEqual : kUnequal;
+    // Under load the newest records always differ. If they still do when they are old, they are
+    // healed.
+    if ((is_routine(round) && told.is_old_equal()) ||
+        (purges && !runtime_.keeps(Rule::kEqualGarbage)))
+      co_return kEqual;
+    if (round.leaves > 1) co_return co_await heal(round);
+    const uint64_t wanted = told.records_max() / kRecordsPerLeaf + 1;
     round.leaves =
         static_cast<uint32_t>(std::bit_ceil(std::clamp<uint64_t>(wanted, 2, storage::kLeavesMax)));
-    round.number = ++last_number_;
-    round.comparison.clear();
-    return ask(round);
   }
-  round.stage = Stage::kHealing;
-  round.position = storage::leaf_begin(round.differing.back(), round.leaves);
-  heal_on(round);
+  co_return kFailed;
 }
 
 bool Comparer::is_routine(const Round& round) {
@@ -354,113 +347,85 @@ bool Comparer::is_routine(const Round& round) {
   return is_sound && round.mark.hlc != 0 && lag < runtime_.config.repair.purge_age;
 }
 
-bool Comparer::queue_purge(Round& round) {
+bool Comparer::queue_purge(const Round& round) {
   const Comparison& told = round.comparison;
   const bool is_equal =
       round.differing.empty() || told.is_old_equal() || !runtime_.keeps(Rule::kEqualGarbage);
   const bool has_garbage = told.garbage_records() > 0 || !told.is_swept_alike();
   if (!is_equal || !has_garbage || round.mark.hlc == 0 || !round.mark.covers(told.swept_max()))
     return false;
-  // Above all that repairs on their way may have been read under.
-  round.close = told.closed_max();
   std::erase_if(to_purge_, [&](const Round& old) { return old.partition == round.partition; });
-  to_purge_.push_back(round);
+  Round& purging = to_purge_.emplace_back(runtime_);
+  purging.partition = round.partition;
+  purging.epoch = round.epoch;
+  purging.purges = true;
+  purging.owners = round.owners;
+  purging.mark = round.mark;
+  // Above all that repairs on their way may have been read under.
+  purging.close = told.closed_max();
+  timer_.wake_at(runtime_.now.at + kAskAgain);  // there is room for more rounds now
   return true;
 }
 
-void Comparer::purge(Round& round) {
-  round.stage = Stage::kPurging;
+Task<Comparer::Outcome> Comparer::purge(Round& round) {
   round.close = purge_hlc();
-  round.number = ++last_number_;
-  round.comparison.clear();
   round.ends_at = runtime_.now.at + kRoundMax;
-  ask(round);
+  if (!co_await ask(round)) co_return Outcome::kFailed;
+  co_return round.refuser ? Outcome::kUnequal : Outcome::kEqual;
 }
 
-void Comparer::heal_keys(Round& round) {
-  while (!round.keys.empty() && round.running < kHealingMax) {
-    ++round.running;
-    healer_.heal(*this, round.number,
-                 {.key = std::move(round.keys.back()), .left_out = round.left_out});
-    round.keys.pop_back();
+Task<Comparer::Outcome> Comparer::heal(Round& round) {
+  bool has_failed = false;
+  const auto goes_on = [&](const Reply& reply) {
+    has_failed |= !has_succeeded(reply);
+    return !has_failed && runtime_.now.at < round.ends_at;
+  };
+  // From the last leaf to the first; what lies behind one was compared.
+  for (const uint32_t leaf : round.differing | std::views::reverse) {
+    PageQuery page{.keys_max = 2 * kRecordsPerLeaf, .left_out = round.left_out};
+    for (uint64_t position = storage::leaf_begin(leaf, round.leaves);
+         position < storage::leaf_begin(leaf + 1, round.leaves);) {
+      page.from = static_cast<uint32_t>(position);
+      const Reply reply = co_await healer_.find_differences(round.partition, page);
+      if (goes_on(reply)) {
+        const auto& found = std::get<ScanReply>(reply);
+        position = found.cursor;
+        page.after = found.after;
+        if (co_await healer_.heal(found.keys, round.left_out, kHealingMax, goes_on)) continue;
+      }
+      if (!has_failed || !disk_.unreadable.contains(round.partition)) co_return Outcome::kFailed;
+      if (!own_.contains(round.partition)) co_return Outcome::kUnequal;
+      co_return co_await salvage(round);
+    }
   }
+  if (!round.is_suspected) healed_at_[round.partition] = replica_.writes_of(round.partition);
+  // The next round sees whether they are equal; once, or a busy partition would never end.
+  if (std::exchange(healed_, round.partition) != round.partition) suspects_.insert(round.partition);
+  co_return Outcome::kUnequal;
 }
 
-void Comparer::heal_on(Round& round) {
-  heal_keys(round);
-  if (round.running > 0) return;
-  if (round.differing.empty()) {
-    if (!round.is_suspected) healed_at_[round.partition] = replica_.writes_of(round.partition);
-    // The next round sees whether they are equal; once, or a busy partition would never end.
-    if (std::exchange(healed_, round.partition) != round.partition)
-      suspects_.insert(round.partition);
-    return finish_unequal(round);
-  }
-  ++round.running;
-  healer_.find_differences(*this, round.number, round.partition,
-                           {.from = static_cast<uint32_t>(round.position),
-                            .keys_max = 2 * kRecordsPerLeaf,
-                            .left_out = round.left_out,
-                            .after = round.after});
-}
-
-void Comparer::take_differences(Round& round, const ScanReply& found) {
-  round.keys = found.keys;
-  round.position = found.cursor;
-  round.after = found.after;
-  while (!round.differing.empty() &&
-         round.position >= storage::leaf_begin(round.differing.back() + 1, round.leaves)) {
-    round.differing.pop_back();
-    round.after.reset();
-    if (round.differing.empty()) break;
-    // From the last leaf to the first; what lies behind this one was compared.
-    round.position = storage::leaf_begin(round.differing.back(), round.leaves);
-  }
-}
-
-void Comparer::on_healed(uint64_t cookie, const Reply& reply) {
-  Round* const healing = find_round(cookie);
-  if (healing == nullptr) return;
-  Round& round = *healing;
-  if (round.stage == Stage::kSalvaging) return on_salvaged(round, reply);
-  if (round.stage != Stage::kHealing) return;
-  --round.running;
-  round.has_failed |= std::holds_alternative<ErrorReply>(reply);
-  if (round.has_failed || runtime_.now.at >= round.ends_at) {
-    if (round.running > 0) return;  // else the next round would send their values again
-    const bool is_damaged = round.has_failed && disk_.unreadable.contains(round.partition);
-    if (is_damaged && own_.contains(round.partition)) return salvage(round);
-    return is_damaged ? finish_unequal(round) : finish(round, false);
-  }
-  if (const auto* found = std::get_if<ScanReply>(&reply)) take_differences(round, *found);
-  heal_on(round);
-}
-
-void Comparer::finish_unequal(const Round& round) {
-  note_round(round);
-  finish(round, false);
-}
-
-void Comparer::finish(const Round& round, bool is_equal) {
-  if (!is_equal) {
+void Comparer::finish(const Round& round, Outcome outcome) {
+  if (outcome == Outcome::kUnequal) note_round(round);
+  if (outcome != Outcome::kEqual) {
     failed_.insert(round.partition);
     // By as long as it took: rounds that fail slowly must leave time for the other partitions.
     retry_at_ += runtime_.now.at - (round.ends_at - kRoundMax);
   }
   // When garbage goes, the digests may be old.
-  if (is_equal && round.stage != Stage::kPurging) {
+  if (outcome == Outcome::kEqual && !round.purges) {
     found_equal_.insert(round.partition);
     note_round(round);
     if (!suspects_.contains(round.partition)) unproven_.erase(round.partition);
     const bool is_whole = round.owners.size() == cluster_.view->owners(round.partition).size();
-    if (is_whole && round.stage == Stage::kDigests && round.differing.empty() &&
+    if (is_whole && round.leaves == 1 && round.differing.empty() &&
         round.comparison.is_swept_alike()) {
       equal_at_[round.partition] = uint64_t{round.writes} + 1;
       first_expiry_ms_[round.partition] = round.comparison.first_expiry_ms();
     }
   }
-  rounds_.remove_if([&round](const Round& other) { return &other == &round; });
-  look_at(runtime_.now.at);
+  ended_.splice(ended_.end(), rounds_,
+                std::ranges::find(rounds_, round.partition, &Round::partition));
+  timer_.wake_at(runtime_.now.at);
 }
 
 // ---- Which members take part in a Comparer's rounds, and which of them runs those of a partition.
@@ -536,65 +501,44 @@ void Comparer::note_compared(uint32_t partition) {
   if (own_.erase(partition) > 0) own_advanced_at_ = runtime_.now.at;
 }
 
-void Comparer::go_on_without(Round& round, NodeId owner) {
-  std::erase(round.owners, owner);
-  if (owner == cluster_.self) {
-    round.is_damaged = true;
-  } else {
-    round.left_out.push_back(owner);
-  }
-  if (round.owners.empty()) return finish_unequal(round);
+bool Comparer::goes_on_without_refuser(Round& round) {
+  const bool is_self = round.refuser == cluster_.self;
+  // This store is about to be set aside, and may have the last copy of what that owner has lost.
+  if (!own_.contains(round.partition) || (is_self && !disk_.unreadable.contains(round.partition)))
+    return false;
+  std::erase(round.owners, round.refuser);
+  round.is_damaged |= is_self;
+  if (!is_self) round.left_out.push_back(round.refuser);
   round.mark = {};
-  round.number = ++last_number_;
-  round.comparison.clear();
-  ask(round);
+  return !round.owners.empty();
 }
 
-void Comparer::salvage(Round& round) {
-  const auto own = own_.find(round.partition);
-  if (own == own_.end()) return finish(round, false);
-  round.stage = Stage::kSalvaging;
-  round.has_failed = false;
-  round.keys.clear();
-  round.ends_at = runtime_.now.at + kRoundMax;
-  runtime_.submit(*this, round.number & kCookieMask,
-                  storage::ReadBlock{.partitions = {round.partition},
-                                     .after = own->second,
-                                     .records_max = kSalvagedMax,
-                                     .skips_damage = true});
-}
-
-void Comparer::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
-  Round* const salvaging = find_round(cookie, kCookieMask);
-  if (salvaging == nullptr) return;
-  Round& round = *salvaging;
-  if (!result.status.ok()) return finish(round, false);
-  const auto& read = std::get<storage::ReadBlockResult>(result.value);
-  storage::RecordBlockReader block(read.block);
-  for (std::string_view engine_key, record; block.next(engine_key, record);) {
-    if (const auto key = storage::decode_data_key(engine_key)) round.keys.emplace_back(key->key);
-  }
-  round.after = read.last_key;
-  round.is_salvaged = read.finished > 0;
-  salvage_on(round);
-}
-
-void Comparer::on_salvaged(Round& round, const Reply& reply) {
-  --round.running;
+Task<Comparer::Outcome> Comparer::salvage(Round& round) {
   // A key that some disk cannot read has reached the other owners all the same.
-  const auto* const error = std::get_if<ErrorReply>(&reply);
-  round.has_failed |= error != nullptr && error->code != ErrorReply::kError;
-  salvage_on(round);
-}
-
-void Comparer::salvage_on(Round& round) {
-  if (!round.has_failed) heal_keys(round);
-  if (round.running > 0) return;
-  if (round.has_failed || !own_.contains(round.partition)) return finish(round, false);
-  if (round.is_salvaged) return finish_unequal(round);
-  own_[round.partition] = round.after;
-  own_advanced_at_ = runtime_.now.at;
-  salvage(round);
+  const auto is_salvaged = [](const Reply& reply) {
+    return has_succeeded(reply) || std::get<ErrorReply>(reply).code == ErrorReply::kError;
+  };
+  while (own_.contains(round.partition)) {
+    round.ends_at = runtime_.now.at + kRoundMax;
+    const storage::ReadBlock next{.partitions = {round.partition},
+                                  .after = own_.at(round.partition),
+                                  .records_max = kSalvagedMax,
+                                  .skips_damage = true};
+    const storage::StorageResult result = co_await result_of(runtime_, next);
+    if (!result.status.ok()) break;
+    const auto& read = std::get<storage::ReadBlockResult>(result.value);
+    std::vector<std::string> keys;
+    storage::RecordBlockReader block(read.block);
+    for (std::string_view engine_key, record; block.next(engine_key, record);) {
+      if (const auto key = storage::decode_data_key(engine_key)) keys.emplace_back(key->key);
+    }
+    if (!co_await healer_.heal(std::move(keys), round.left_out, kHealingMax, is_salvaged)) break;
+    if (!own_.contains(round.partition)) break;
+    if (read.finished > 0) co_return Outcome::kUnequal;
+    own_[round.partition] = read.last_key;
+    own_advanced_at_ = runtime_.now.at;
+  }
+  co_return Outcome::kFailed;
 }
 
 void Comparer::note_round(const Round& round) {

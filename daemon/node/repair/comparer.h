@@ -35,7 +35,7 @@
 
 namespace torc::node {
 
-class Comparer final : public Part, public HealClient {
+class Comparer {
  public:
   static constexpr Duration kAskAgain = std::chrono::milliseconds(100);
   static constexpr Duration kRoundMax = std::chrono::seconds(30);
@@ -98,52 +98,44 @@ class Comparer final : public Part, public HealClient {
 
   void on_gossip(const pb::Envelope& message) { hold_.on_gossip(message); }
   void on_reply(const pb::Envelope& message);
-  void on_healed(uint64_t cookie, const Reply& reply) override;
-  void on_deadline(uint64_t cookie) override;
-  void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
 
   // Partitions that this daemon has not found equal since they were suspected; all of them while
   // its disk is in doubt.
   uint32_t waiting() const;
 
  private:
-  enum class Stage { kDigests, kLeaves, kHealing, kPurging, kSalvaging };
+  // kUnequal: the copies may differ, but the round has done what it could.
+  enum class Outcome { kEqual, kUnequal, kFailed };
   struct Round {
-    uint64_t number = 0;
+    explicit Round(Runtime& runtime) : timer(runtime) {}
+
     uint32_t partition = 0;
     uint64_t epoch = 0;
-    Stage stage = Stage::kDigests;
-    std::vector<NodeId> owners{};    // that live
-    std::vector<NodeId> left_out{};  // others that live, and cannot read the partition
-    storage::PurgeMark mark{};       // none: nothing is purged
-    storage::PurgeMark swept{};      // by some owners only; the others leave that garbage out
-    uint32_t writes = 0;             // of the partition here, when it began
+    bool purges = false;
+    std::vector<NodeId> owners;    // that live
+    std::vector<NodeId> left_out;  // others that live, and cannot read the partition
+    storage::PurgeMark mark;       // none: nothing is purged
+    storage::PurgeMark swept;      // by some owners only; the others leave that garbage out
+    uint32_t writes = 0;           // of the partition here, when it began
     uint32_t leaves = 1;
-    Comparison comparison{};
-    uint64_t close = 0;                  // up to here before anything is purged
-    std::vector<uint32_t> differing{};   // leaves whose keys are still to be compared
-    uint64_t position = 0;               // in the last of them
-    std::optional<std::string> after{};  // the last key there that was compared
-    std::vector<std::string> keys{};     // to be healed
-    size_t running = 0;                  // requests to the Healer
-    bool has_failed = false;             // one of them
-    bool is_damaged = false;             // here; then this daemon is not among `owners`
-    bool is_suspected = false;           // anew, since it began
-    bool is_salvaged = false;            // but for `keys`
-    Instant ask_at{};                    // again, those that have not answered
-    Instant ends_at{};
-
-    bool is_asking() const { return stage != Stage::kHealing && stage != Stage::kSalvaging; }
+    std::optional<uint64_t> question;  // its number, while answers are awaited
+    Comparison comparison;             // these answers
+    NodeId refuser;                    // or an owner that has refused
+    uint64_t close = 0;                // up to here before anything is purged
+    std::vector<uint32_t> differing;   // leaves
+    bool is_damaged = false;           // here; then this daemon is not among `owners`
+    bool is_suspected = false;         // anew, since it began
+    Instant ends_at;
+    Timer timer;
+    Task<> task;
   };
 
-  // At the latest.
-  void look_at(Instant time);
+  // Begins the rounds that are due, whenever the timer says.
+  Task<> begin_rounds();
   bool has_room() const;
   // False: no round is due, or it has to wait for another one.
   bool begin_next();
   void give_up_if(const std::function<bool(const Round&)>& holds);
-  // Null: it has ended, or has another number by now.
-  Round* find_round(uint64_t number, uint64_t mask = UINT64_MAX);
   // After settle_time, or after the pass that runs.
   void pass_soon();
   // The next partition that this daemon has to compare; none: the pass is over.
@@ -153,31 +145,28 @@ class Comparer final : public Part, public HealClient {
   bool is_mine(uint32_t partition) const;
   std::vector<NodeId> living_owners(uint32_t partition) const;
   void begin(uint32_t partition);
-  void ask(Round& round);
-  // Begins the round again.
-  void go_on_without(Round& round, NodeId owner);
-  // Reads the next keys that are left of the partition here.
-  void salvage(Round& round);
-  void salvage_on(Round& round);
-  void on_salvaged(Round& round, const Reply& reply);
-  void on_digests(Round& round);
+  Task<> run(Round& round);
+  pb::Envelope message_of(const Round& round) const;
+  // Until all owners have answered, or one has refused. False: the round's time is up.
+  Task<bool> ask(Round& round);
+  Task<Outcome> compare(Round& round);
+  // Leaves the refuser out. False: the round cannot go on without it.
+  bool goes_on_without_refuser(Round& round);
+  // Heals the keys that are left of the partition here.
+  Task<Outcome> salvage(Round& round);
   // Whether differences in its newest records can only be writes on their way.
   bool is_routine(const Round& round);
   // Whether its garbage goes, a moment later.
-  bool queue_purge(Round& round);
-  void heal_keys(Round& round);
-  // Heals the next keys; or looks for more.
-  void heal_on(Round& round);
-  void take_differences(Round& round, const ScanReply& found);
+  bool queue_purge(const Round& round);
+  // The keys that differ in its differing leaves.
+  Task<Outcome> heal(Round& round);
   // The time up to which garbage may go, and owners close.
   uint64_t purge_hlc();
-  void purge(Round& round);
+  Task<Outcome> purge(Round& round);
   void note_compared(uint32_t partition);
   // It counts for compare_own() if enough other owners took part.
   void note_round(const Round& round);
-  void finish(const Round& round, bool is_equal);
-  // The copies may differ, but the round has done what it could.
-  void finish_unequal(const Round& round);
+  void finish(const Round& round, Outcome outcome);
 
   Runtime& runtime_;
   const ClusterState& cluster_;
@@ -192,6 +181,7 @@ class Comparer final : public Part, public HealClient {
 
   std::list<Round> rounds_;    // of different partitions
   std::list<Round> to_purge_;  // until the fences can rise above those that were compared
+  std::list<Round> ended_;     // a task cannot destroy itself
   uint64_t last_number_ = 0;
   PartitionSet suspects_;  // to be compared first
   PartitionSet failed_;    // whose last round did not find them equal
@@ -220,8 +210,8 @@ class Comparer final : public Part, public HealClient {
   std::vector<NodeId> living_;
   std::map<NodeId, std::set<NodeId>> cuts_;  // HealthState::cuts_of, at the last probe
   TokenBucket bucket_{};
-  Deadlines::Handle timer_ = 0;
-  Instant looks_at_{};
+  Timer timer_{runtime_};
+  TaskGroup tasks_{runtime_};
 };
 
 }  // namespace torc::node

@@ -32,6 +32,7 @@ struct HandoverEnv : DataEnv {
       }
       comparer.on_reply(message);
     }
+    runtime.scheduler.run();
   }
 
   DigestDesk desk{context.runtime, context.cluster, context.disk, expiry,
@@ -55,12 +56,15 @@ TEST_CASE("handover: a partition that is suspected again and again does not hold
 TEST_CASE("handover: a partition whose healing has failed is compared again") {
   HandoverEnv env(1);
   env.tell_digests(env.next_question(), false);
-  const pb::DigestRequest leaves = env.next_question();
-  env.tell_digests(leaves, false);
-  env.comparer.on_healed(leaves.round(), ErrorReply{ErrorReply::kTimeout, "no answer"});
+  env.tell_digests(env.next_question(), false);  // its leaves
+  // No owner tells its keys.
+  for (int waited_ms = 0; env.sent.empty() || !env.sent.back().message.has_digest_request();
+       waited_ms += 10) {
+    REQUIRE(waited_ms < 6000);
+    env.wait_ms(10);
+  }
   CHECK_FALSE(env.comparer.take_compared_own());
 
-  env.sent.clear();
   env.tell_digests(env.next_question(), true);
   CHECK(env.comparer.take_compared_own());
 }
