@@ -3,13 +3,6 @@
 #include <utility>
 
 namespace torc::node {
-namespace {
-
-InnerRequests::Then tell(HealClient& client, uint64_t cookie) {
-  return [&client, cookie](Reply& reply) { client.on_healed(cookie, reply); };
-}
-
-}  // namespace
 
 Task<bool> Healer::Window::add(Command command, Judge judge) {
   co_await running_.fewer_than(size_);
@@ -69,25 +62,6 @@ Task<Reply> Healer::relay(pb::KeptWrite write) {
   co_return co_await reply_of(runtime_, [&](InnerRequests::Then then) {
     stand_ins_.relay(runtime_.inner.expect(std::move(then)), std::move(write));
   });
-}
-
-void Healer::heal(HealClient& client, uint64_t cookie, HealRequest request) {
-  coordinator_.run(
-      {.id = runtime_.inner.expect(tell(client, cookie)), .request = std::move(request)});
-}
-
-void Healer::find_differences(HealClient& client, uint64_t cookie, uint32_t partition,
-                              PageQuery query) {
-  query.wants_differences = true;
-  pages_.read(partition, std::move(query), tell(client, cookie));
-}
-
-void Healer::hand_off(HealClient& client, uint64_t cookie, Request request) {
-  runtime_.inner.ask(std::move(request), {}, tell(client, cookie));
-}
-
-void Healer::relay(HealClient& client, uint64_t cookie, pb::KeptWrite write) {
-  stand_ins_.relay(runtime_.inner.expect(tell(client, cookie)), std::move(write));
 }
 
 }  // namespace torc::node

@@ -1,5 +1,5 @@
-// Healer: runs the requests of this room that work on single keys, and hands each its answer. The
-// Coordinator executes them like clients' requests. Driven by its Node.
+// Healer: lets the tasks of this room await requests that work on single keys. The Coordinator
+// executes them like clients' requests.
 #pragma once
 
 #include <cstdint>
@@ -13,13 +13,6 @@
 #include "daemon/node/scans/pages.h"
 
 namespace torc::node {
-
-class HealClient {
- public:
-  virtual ~HealClient() = default;
-  // Never before the call that asked has returned. An ErrorReply: it has to be asked again, later.
-  virtual void on_healed(uint64_t cookie, const Reply& reply) = 0;
-};
 
 // Else it has to be asked again, later.
 inline bool has_succeeded(const Reply& reply) {
@@ -70,12 +63,6 @@ class Healer {
   Task<Reply> hand_off(Request request);
   // Has other members keep a write that was kept here. A PutReply when enough of them do.
   Task<Reply> relay(pb::KeptWrite write);
-
-  // The same for a HealClient.
-  void heal(HealClient& client, uint64_t cookie, HealRequest request);
-  void find_differences(HealClient& client, uint64_t cookie, uint32_t partition, PageQuery query);
-  void hand_off(HealClient& client, uint64_t cookie, Request request);
-  void relay(HealClient& client, uint64_t cookie, pb::KeptWrite write);
 
  private:
   Runtime& runtime_;
