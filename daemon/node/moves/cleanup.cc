@@ -8,21 +8,37 @@
 namespace torc::node {
 
 void Cleanup::on_view_changed() {
-  due_.clear();
-  runtime_.deadlines.cancel(timer_);
-  timer_ = runtime_.deadlines.set(runtime_.now.at + runtime_.config.cleanup_grace, *this, 0);
+  task_ = run();
+  task_.start();
 }
 
-void Cleanup::on_deadline(uint64_t /*cookie*/) {
-  timer_ = 0;
-  if (due_.empty()) {
-    const ClusterView& view = *cluster_.view;
-    for (uint32_t partition = 0; partition < view.partitions(); ++partition) {
-      if (view.is_settled(partition) && !contains(view.owners(partition), cluster_.self))
-        due_.push_back(partition);
+Task<> Cleanup::run() {
+  co_await wait_for(runtime_, runtime_.config.cleanup_grace);
+  for (std::vector<uint32_t> due = moved_away(); !due.empty();) {
+    storage::DropPartitions step;
+    for (const uint32_t partition : std::exchange(due, {})) {
+      const bool goes = step.partitions.size() < kStep && is_served(partition);
+      (goes ? step.partitions : due).push_back(partition);
     }
+    if (!step.partitions.empty()) {
+      const Status status = (co_await result_of(runtime_, std::move(step))).status;
+      if (status.ok()) continue;
+      runtime_.env.log(LogLevel::kError,
+                       "data of partitions that moved away cannot be deleted: " + status.message());
+      due = moved_away();
+    }
+    co_await wait_for(runtime_, kRetry);
   }
-  drop_next();
+}
+
+std::vector<uint32_t> Cleanup::moved_away() const {
+  const ClusterView& view = *cluster_.view;
+  std::vector<uint32_t> partitions;
+  for (uint32_t partition = 0; partition < view.partitions(); ++partition) {
+    if (view.is_settled(partition) && !contains(view.owners(partition), cluster_.self))
+      partitions.push_back(partition);
+  }
+  return partitions;
 }
 
 bool Cleanup::is_served(uint32_t partition) const {
@@ -32,30 +48,6 @@ bool Cleanup::is_served(uint32_t partition) const {
                             (told->second.is_damaged || told->second.reads.contains(partition));
     return !is_unsound && cluster_.liveness_of(owner) == membership::Liveness::kAlive;
   });
-}
-
-void Cleanup::drop_next() {
-  if (dropping_ || due_.empty()) return;
-  std::vector<uint32_t> partitions;
-  for (const uint32_t partition : std::exchange(due_, {})) {
-    (partitions.size() < kStep && is_served(partition) ? partitions : due_).push_back(partition);
-  }
-  if (partitions.empty()) {
-    timer_ = runtime_.deadlines.set(runtime_.now.at + kRetry, *this, 0);
-    return;
-  }
-  dropping_ = true;
-  runtime_.submit(*this, 0, storage::DropPartitions{std::move(partitions)});
-}
-
-void Cleanup::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
-  dropping_ = false;
-  if (timer_ != 0) return;  // a new epoch: the grace time runs
-  if (result.status.ok()) return drop_next();
-  due_.clear();
-  runtime_.env.log(LogLevel::kError, "data of partitions that moved away cannot be deleted: " +
-                                         result.status.message());
-  timer_ = runtime_.deadlines.set(runtime_.now.at + kRetry, *this, 0);
 }
 
 }  // namespace torc::node

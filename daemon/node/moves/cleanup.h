@@ -7,13 +7,13 @@
 #include <cstdint>
 #include <vector>
 
+#include "daemon/node/base/await.h"
 #include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/health_state.h"
-#include "daemon/node/base/runtime.h"
 
 namespace torc::node {
 
-class Cleanup final : public Part {
+class Cleanup {
  public:
   static constexpr size_t kStep = 64;  // partitions of one request to the disk
   static constexpr Duration kRetry = std::chrono::seconds(10);
@@ -23,20 +23,16 @@ class Cleanup final : public Part {
 
   // The grace time begins anew.
   void on_view_changed();
-  void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
-  void on_deadline(uint64_t cookie) override;
 
  private:
-  // As many of `due_` as make a step.
-  void drop_next();
+  Task<> run();
+  std::vector<uint32_t> moved_away() const;
   bool is_served(uint32_t partition) const;
 
   Runtime& runtime_;
   const ClusterState& cluster_;
   const HealthState& health_;
-  std::vector<uint32_t> due_;  // partitions that are yet to be deleted in this epoch
-  bool dropping_ = false;      // the disk has not answered
-  Deadlines::Handle timer_ = 0;
+  Task<> task_;
 };
 
 }  // namespace torc::node
