@@ -13,20 +13,21 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
+#include <span>
 #include <utility>
+#include <vector>
 
+#include "daemon/node/base/await.h"
 #include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/disk_state.h"
 #include "daemon/node/base/health_state.h"
 #include "daemon/node/base/purge_fence.h"
-#include "daemon/node/base/runtime.h"
 #include "daemon/node/moves/copy_stream.h"
 
 namespace torc::node {
 
-class CatchUp final : public Part {
+class CatchUp {
  public:
   static constexpr size_t kPartitionsAtOnce = 256;  // of one request
   static constexpr Duration kAskAgain = std::chrono::milliseconds(500);
@@ -52,22 +53,13 @@ class CatchUp final : public Part {
 
   void on_request(const pb::Envelope& message);
   void on_reply(pb::Envelope& message);
-  void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
-  void on_deadline(uint64_t cookie) override;
 
  private:
-  enum Task : uint64_t { kReadPurged, kStore, kServe };
-  struct Asker {
-    Address address;
-    pb::CopyRequest request;
-  };
-
-  // Goes on with the next partitions that both own.
-  void next_stream();
-  void on_purged(const storage::StorageResult& result);
-  void ask();
-  void end(bool is_whole);
-  void serve(const Asker& asker, storage::StorageResult& result);
+  Task<> copy_all();
+  // False, for these two: the source fell silent, or the disk refused.
+  Task<bool> copy(std::vector<uint32_t> partitions);
+  // Until `reply_` has the next block. `purged`: of the stream's partitions, here.
+  Task<bool> ask(std::span<const uint64_t> purged);
 
   Runtime& runtime_;
   const ClusterState& cluster_;
@@ -77,15 +69,13 @@ class CatchUp final : public Part {
   NodeId source_{};  // none: nothing runs
   bool wants_all_ = false;
   bool has_room_for_all_ = true;
-  uint32_t next_partition_ = 0;
   std::optional<CopyStream> stream_;
-  std::map<uint32_t, uint64_t> purged_;  // of the stream's partitions, here
-  std::optional<uint32_t> has_gap_;      // the last partition that the source could not read whole
+  std::optional<pb::CopyReply> reply_;
   int unanswered_ = 0;
-  Deadlines::Handle timer_ = 0;  // set while a request is under way
+  Timer timer_{runtime_};  // set while a request is under way
   std::optional<End> end_;
-  std::map<uint64_t, Asker> askers_;  // by cookie; one read for each member at a time
-  uint64_t next_cookie_ = kServe;
+  std::vector<Address> askers_;  // one read for each member at a time
+  Task<> task_;
 };
 
 }  // namespace torc::node

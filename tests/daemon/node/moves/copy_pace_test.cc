@@ -332,6 +332,7 @@ TEST_CASE("copy pace: the blocks of a catch-up take their room, and leave the re
     reply.set_records(1);
     reply.set_finished(1);
     catch_up.on_reply(message);
+    bench.context.runtime.scheduler.run();
   };
   answer();
   bench.complete(
@@ -341,7 +342,7 @@ TEST_CASE("copy pace: the blocks of a catch-up take their room, and leave the re
   CHECK(bench.context.disk.space->free == DiskSpace::kReserveMax - 1000);
   for (const bool is_low : {false, true}) {  // as measured
     bench.context.disk.is_disk_low = is_low;
-    catch_up.on_deadline(0);
+    bench.advance(CatchUp::kAskAgain);
     CHECK(bench.env.sent.back().message.catch_up().wants_all() != is_low);
   }
 }
