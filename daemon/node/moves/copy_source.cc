@@ -28,82 +28,65 @@ void CopySource::on_request(const pb::Envelope& message) {
     return reply(address, request, pb::CopyReply::NOT_YET);
   }
 
-  auto at = sessions_.find(receiver);
-  if (at != sessions_.end() && at->second.number > request.session()) return;  // an old one
-  if (at != sessions_.end()) at->second.used_at = runtime_.now.at;
+  const auto at = sessions_.find(receiver);
+  std::shared_ptr<Session> session = at != sessions_.end() ? at->second : nullptr;
+  if (session && session->number > request.session()) return;  // an old one
+  if (session) session->used_at = runtime_.now.at;
   if (runtime_.parcels.is_on_offer(address, pb::Envelope::kCopyReply, request.session())) return;
-  if (at != sessions_.end() && at->second.number < request.session()) {
-    close(at);
-    at = sessions_.end();
+  if (session && session->number == request.session()) {
+    session->request = request;
+    return session->timer.wake();
   }
-  if (at == sessions_.end()) {
-    if (sessions_.size() >= kSessionsMax) return reply(address, request, pb::CopyReply::NOT_YET);
-    return open(receiver, address, request);
-  }
-  Session& session = at->second;
-  if (session.reading) return;  // it was asked again, and the answer is on its way
-  session.request = request;
-  read(session);
+  if (session) close(*session);
+  if (sessions_.size() >= kSessionsMax) return reply(address, request, pb::CopyReply::NOT_YET);
+  session = sessions_[receiver] = std::make_shared<Session>(runtime_);
+  session->receiver = receiver;
+  session->address = address;
+  session->number = request.session();
+  session->request = request;
+  session->used_at = runtime_.now.at;
+  serving_.start(serve(std::move(session)));
 }
 
-void CopySource::open(NodeId receiver, const Address& address, const pb::CopyRequest& request) {
-  Session& session = sessions_[receiver];
-  session.number = request.session();
-  session.id = ++last_id_;
-  session.receiver = address;
-  session.request = request;
-  session.used_at = runtime_.now.at;
-  session.timer = runtime_.deadlines.set(runtime_.now.at + kIdleMax, *this, session.id);
+Task<> CopySource::serve(std::shared_ptr<Session> session) {
+  // Without the rule it reads the present state, past the writes that wait.
   if (runtime_.keeps(Rule::kSnapshotInOrder)) {
-    runtime_.submit(*this, session.id, storage::OpenSnapshot{});
-  } else {
-    session.is_open = true;  // reads the present state, past the writes that wait
-    read(session);
-  }
-}
-
-void CopySource::close(Sessions::iterator at) {
-  const Session& session = at->second;
-  if (session.snapshot != 0) {
-    runtime_.submit(*this, 0, storage::CloseSnapshot{session.snapshot});
-  }
-  runtime_.deadlines.cancel(session.timer);
-  sessions_.erase(at);
-}
-
-void CopySource::read(Session& session) {
-  if (!session.is_open || session.reading || !session.request) return;
-  if (session.bucket.free_at() > runtime_.now.at) {
-    runtime_.deadlines.cancel(session.timer);
-    session.timer = runtime_.deadlines.set(session.bucket.free_at(), *this, session.id);
-    return;
-  }
-  session.reading = true;
-  storage::ReadBlock block = block_of(*session.request, runtime_.config.copy_block_bytes);
-  block.snapshot = session.snapshot;
-  block.skips_damage = disk_.skips_damage && session.request->takes_rest();
-  runtime_.submit(*this, session.id, std::move(block));
-}
-
-void CopySource::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
-  const auto at = find(cookie);
-  if (const auto* opened = std::get_if<storage::OpenSnapshotResult>(&result.value)) {
-    if (at == sessions_.end()) {  // closed meanwhile
-      runtime_.submit(*this, 0, storage::CloseSnapshot{opened->snapshot});
-      return;
+    storage::StorageResult result = co_await result_of(runtime_, storage::OpenSnapshot{});
+    if (result.status.ok()) {
+      session->snapshot = std::get<storage::OpenSnapshotResult>(result.value).snapshot;
+    } else if (!session->is_closed) {
+      answer(*session, *session->request, result);
+      close(*session);
     }
-    at->second.snapshot = opened->snapshot;
-    at->second.is_open = true;
-    return read(at->second);
   }
-  if (at == sessions_.end()) return;
-  // Should the answer get lost, the next request begins anew.
-  if (!on_read(at->second, result)) close(at);
+  while (!session->is_closed) {
+    const Instant due = session->request ? session->bucket.free_at() : session->used_at + kIdleMax;
+    if (runtime_.now.at < due) {
+      co_await session->timer.wait(due);
+      continue;
+    }
+    if (!session->request) break;
+    const pb::CopyRequest request = *session->request;
+    storage::ReadBlock block = block_of(request, runtime_.config.copy_block_bytes);
+    block.snapshot = session->snapshot;
+    block.skips_damage = disk_.skips_damage && request.takes_rest();
+    storage::StorageResult result = co_await result_of(runtime_, std::move(block));
+    session->request.reset();  // also if it was asked again meanwhile
+    // Should the last answer get lost, the next request begins anew.
+    if (session->is_closed || !answer(*session, request, result)) break;
+  }
+  close(*session);
 }
 
-bool CopySource::on_read(Session& session, storage::StorageResult& result) {
-  session.reading = false;
-  const pb::CopyRequest request = *std::exchange(session.request, std::nullopt);
+void CopySource::close(Session& session) {
+  if (session.snapshot != 0)
+    runtime_.submit(storage::CloseSnapshot{std::exchange(session.snapshot, 0)});
+  session.timer.wake();
+  if (!std::exchange(session.is_closed, true)) sessions_.erase(session.receiver);
+}
+
+bool CopySource::answer(Session& session, const pb::CopyRequest& request,
+                        storage::StorageResult& result) {
   const bool is_known = disk_.unreadable.contains(request.partitions(0));
   disk_.note_read(request.partitions(0), result.status, false);
   pb::Envelope message;
@@ -113,7 +96,7 @@ bool CopySource::on_read(Session& session, storage::StorageResult& result) {
                      "data that moves away cannot be read: " + result.status.message());
   }
   if (!result.status.ok()) {
-    runtime_.send(session.receiver, Channel::kStream, message);
+    runtime_.send(session.address, Channel::kStream, message);
     return session.snapshot != 0;
   }
   throttle_.take(session.bucket, reply.block().size());
@@ -121,7 +104,7 @@ bool CopySource::on_read(Session& session, storage::StorageResult& result) {
   // With gaps the receiver does not have all that lives below the purge, and must not say so.
   if (disk_.skips_damage && request.takes_rest()) reply.clear_purged();
   reply.set_expiry_floor(expiry_.floor());
-  runtime_.send(session.receiver, Channel::kBulk, message);
+  runtime_.send(session.address, Channel::kBulk, message);
   return reply.finished() < static_cast<size_t>(request.partitions_size());
 }
 
@@ -136,29 +119,15 @@ void CopySource::on_view_changed() {
   const uint64_t rate_max = cluster_.view->migration_rate();
   const bool is_new_rate = std::exchange(rate_max_, rate_max) != rate_max;
   for (auto at = sessions_.begin(); at != sessions_.end();) {
-    const auto here = at++;
-    if (cluster_.view->transition_id() == 0 || cluster_.named_in_topology(here->first) == nullptr) {
-      close(here);
+    Session& session = *(at++)->second;
+    if (cluster_.view->transition_id() == 0 ||
+        cluster_.named_in_topology(session.receiver) == nullptr) {
+      close(session);
     } else if (is_new_rate) {
-      here->second.bucket = {};  // nothing waits for a turn that was given at the old rate
-      read(here->second);
+      session.bucket = {};  // nothing waits for a turn that was given at the old rate
+      session.timer.wake();
     }
   }
-}
-
-void CopySource::on_deadline(uint64_t cookie) {
-  const auto at = find(cookie);
-  if (at == sessions_.end()) return;
-  Session& session = at->second;
-  const Instant idle_at = session.used_at + kIdleMax;
-  if (idle_at <= runtime_.now.at && !session.request) return close(at);
-  session.timer =
-      runtime_.deadlines.set(std::max(idle_at, runtime_.now.at + kIdleMax / 2), *this, session.id);
-  read(session);
-}
-
-CopySource::Sessions::iterator CopySource::find(uint64_t id) {
-  return std::ranges::find_if(sessions_, [id](const auto& entry) { return entry.second.id == id; });
 }
 
 }  // namespace torc::node

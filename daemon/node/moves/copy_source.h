@@ -6,13 +6,12 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
-#include <string>
-#include <vector>
 
+#include "daemon/node/base/await.h"
 #include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/disk_state.h"
-#include "daemon/node/base/runtime.h"
 #include "daemon/node/base/throttle.h"
 #include "daemon/node/base/token_bucket.h"
 #include "daemon/node/epochs/topology_keeper.h"
@@ -20,7 +19,7 @@
 
 namespace torc::node {
 
-class CopySource final : public Part {
+class CopySource {
  public:
   static constexpr size_t kSessionsMax = 2;  // at once; more receivers wait
   // A receiver that asks for nothing for so long loses its session; it may begin another.
@@ -37,34 +36,30 @@ class CopySource final : public Part {
 
   void on_request(const pb::Envelope& message);
   void on_view_changed();
-  void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
-  void on_deadline(uint64_t cookie) override;
 
  private:
   struct Session {
+    explicit Session(Runtime& runtime) : timer(runtime) {}
+
+    NodeId receiver;
+    Address address;
     uint64_t number = 0;  // the receiver's own
-    uint64_t id = 0;      // cookie of its timer and requests to the disk
-    Address receiver{};
     uint64_t snapshot = 0;
-    bool is_open = false;                      // the snapshot is taken
-    std::optional<pb::CopyRequest> request{};  // that is not answered
-    bool reading = false;
-    Instant used_at{};
-    TokenBucket bucket{};
-    Deadlines::Handle timer = 0;
+    bool is_closed = false;
+    std::optional<pb::CopyRequest> request;  // that is not answered
+    Instant used_at;
+    TokenBucket bucket;
+    Timer timer;
   };
-  using Sessions = std::map<NodeId, Session>;  // by receiver
 
   // Whether all that is asked for moves from here in the transition that runs.
   bool can_serve(const pb::CopyRequest& request) const;
   void reply(const Address& to, const pb::CopyRequest& request, pb::CopyReply::Status status);
-  void open(NodeId receiver, const Address& address, const pb::CopyRequest& request);
-  void close(Sessions::iterator at);
-  void read(Session& session);
-  // Answers the receiver. False when the session is over: it has everything, or there is no
-  // snapshot.
-  bool on_read(Session& session, storage::StorageResult& result);
-  Sessions::iterator find(uint64_t id);
+  // It is never cancelled: a snapshot that is being taken has to be closed, too.
+  Task<> serve(std::shared_ptr<Session> session);
+  void close(Session& session);
+  // False when the session is over: the receiver has everything, or there is no snapshot.
+  bool answer(Session& session, const pb::CopyRequest& request, storage::StorageResult& result);
 
   Runtime& runtime_;
   const ClusterState& cluster_;
@@ -72,9 +67,9 @@ class CopySource final : public Part {
   const ExpiryClock& expiry_;
   TopologyKeeper& keeper_;
   Throttle& throttle_;
-  Sessions sessions_;
-  uint64_t last_id_ = 0;
-  uint64_t rate_max_ = 0;  // bytes/s of each stream
+  std::map<NodeId, std::shared_ptr<Session>> sessions_;  // by receiver; those that are not closed
+  uint64_t rate_max_ = 0;                                // bytes/s of each stream
+  TaskGroup serving_{runtime_};
 };
 
 }  // namespace torc::node

@@ -28,6 +28,7 @@ struct SourceBench : MovesBench {
     pb::Envelope message = Bench::message(from);
     *message.mutable_copy_request() = request;
     source.on_request(message);
+    context.runtime.scheduler.run();
   }
   void ask(uint32_t from, uint64_t session) { ask(from, request(session)); }
   void open_snapshot(uint64_t snapshot) {
