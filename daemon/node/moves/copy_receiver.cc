@@ -23,10 +23,6 @@ std::string CopyReceiver::name_of(NodeId source) {
   return std::string(kConfirmedName) + "/" + source.to_string();
 }
 
-uint64_t CopyReceiver::cookie(const Source& source) const {
-  return cookie(kStream + static_cast<uint64_t>(&source - sources_.data()));
-}
-
 Move CopyReceiver::move_of(uint32_t partition) const {
   return {cluster_.view->owners(partition), cluster_.view->next_owners(partition)};
 }
@@ -48,7 +44,7 @@ void CopyReceiver::on_view_changed() {
     // Nothing waits for a turn that was given at the old rate.
     for (Source& source : sources_) {
       source.bucket = {};
-      if (!source.asked) runtime_.deadlines.cancel(std::exchange(source.timer, 0));
+      if (source.session && !source.session->asked) source.session->timer.wake();
     }
   }
   if (transition == transition_) {
@@ -58,27 +54,43 @@ void CopyReceiver::on_view_changed() {
       return cluster_.view->is_settled(partition);
     };
     for (Source& source : sources_) {
-      if (source.stream && std::ranges::any_of(source.stream->left(), is_settled)) end(source);
+      if (source.session && std::ranges::any_of(source.session->stream.left(), is_settled))
+        source.session.reset();
     }
     return begin_streams();
   }
-  for (Source& source : sources_) runtime_.deadlines.cancel(source.timer);
-  runtime_.deadlines.cancel(std::exchange(confirm_timer_, 0));
-  runtime_.deadlines.cancel(std::exchange(tell_timer_, 0));
-  runtime_.deadlines.cancel(std::exchange(look_timer_, 0));
+  tasks_.cancel();
+  confirming_.cancel();
   runtime_.conditions.clear(Symptom::kLowSpaceForMove);
   sources_.clear();
   transition_ = transition;
   source_floor_ = 0;
   loaded_ = false;
-  confirming_.reset();
   bytes_ = 0;
   rate_ = {};
   runtime_.conditions.clear(Symptom::kMoveNotStored);
-  if (transition_ != 0) load();
+  if (transition_ != 0) tasks_.start(run());
 }
 
-void CopyReceiver::load() {
+Task<> CopyReceiver::run() {
+  while (!loaded_) {
+    storage::ReadMeta read{plan()};
+    if (wanted_.empty()) co_return;
+    const storage::StorageResult result = co_await result_of(runtime_, std::move(read));
+    if (result.status.ok()) {
+      take_progress(std::get<storage::ReadMetaResult>(result.value));
+    } else {
+      co_await wait_for(runtime_, kAskAgainMax);
+    }
+  }
+  tasks_.start(keep_telling());
+  while (true) {
+    look();
+    co_await timer_.wait(runtime_.now.at < hears_all_at_ ? hears_all_at_ : kNever);
+  }
+}
+
+std::vector<std::string> CopyReceiver::plan() {
   const ClusterView& view = *cluster_.view;
   sources_.clear();  // of an attempt that failed
   wanted_ = merged_ = settling_ = copied_ = confirmed_ = PartitionSet(view.partitions());
@@ -96,15 +108,11 @@ void CopyReceiver::load() {
                         .failed = PartitionSet(view.partitions())});
     names.push_back(name_of(owner));
   }
-  if (!wanted_.empty()) runtime_.submit(*this, cookie(kLoad), storage::ReadMeta{std::move(names)});
+  return names;
 }
 
-void CopyReceiver::on_loaded(const storage::StorageResult& result) {
-  if (!result.status.ok()) {
-    runtime_.deadlines.set(runtime_.now.at + kAskAgainMax, *this, cookie(kLoad));
-    return;
-  }
-  const auto& values = std::get<storage::ReadMetaResult>(result.value).values;
+void CopyReceiver::take_progress(const storage::ReadMetaResult& read) {
+  const auto& values = read.values;
   loaded_ = true;
   const uint32_t partitions = cluster_.view->partitions();
   if (const auto state = parse(values[0], transition_)) {
@@ -123,9 +131,6 @@ void CopyReceiver::on_loaded(const storage::StorageResult& result) {
     stored.begun = state->partition();
     stored.after = state->after();
   }
-  if (runtime_.now.at < hears_all_at_) look_at(hears_all_at_);
-  look();
-  tell();
 }
 
 void CopyReceiver::look() {
@@ -142,12 +147,10 @@ void CopyReceiver::begin_streams() {
   size_t running = 0;
   size_t stalled = 0;
   for (Source& source : sources_) {
-    if (source.stream && !is_live(source)) end(source);
-    if (!source.stream) continue;
+    if (!is_live(source)) source.session.reset();
+    if (!source.session) continue;
     ++(is_stalled(source) ? stalled : running);
-    // Else there is a timer, or a block that waits for the disk.
-    const bool was_paused = source.timer == 0 && !source.next;
-    if (was_paused && !source.stream->is_received()) ask(source);
+    if (!source.session->timer.is_set()) source.session->timer.wake();  // it was paused
   }
   if (running >= kStreamsMax || !has_disk_space()) return;
 
@@ -165,7 +168,7 @@ void CopyReceiver::begin_streams() {
   }
   for (Source& source : sources_) {
     if (running >= kStreamsMax) return;
-    if (source.stream || source.storing || !is_live(source) || !wanted.contains(source.id))
+    if (source.session || source.storing || !is_live(source) || !wanted.contains(source.id))
       continue;
     if (is_stalled(source) && running + stalled >= kStreamsMax) continue;
     begin(source, std::move(wanted.at(source.id)));
@@ -209,34 +212,14 @@ void CopyReceiver::begin(Source& source, std::vector<uint32_t> partitions) {
     std::rotate(partitions.begin(), begun, begun + 1);  // goes on where it stopped
     after = stored.after;
   }
-  source.stream.emplace(++last_session_, std::move(partitions), std::move(after));
-  source.ask_again = kAskAgain;
-  ask(source);
-}
-
-void CopyReceiver::end(Source& source) {
-  source.stream.reset();
-  source.next.reset();
-  source.asked = false;
-  runtime_.deadlines.cancel(std::exchange(source.timer, 0));
-}
-
-void CopyReceiver::wait(Source& source) {
-  ask_later(source, source.not_yet);
-  source.not_yet = std::min(source.not_yet * 2, kAskAgainMax);
-}
-
-void CopyReceiver::ask_later(Source& source, Duration delay) {
-  runtime_.deadlines.cancel(source.timer);
-  source.timer = runtime_.deadlines.set(runtime_.now.at + delay, *this, cookie(source));
+  source.session = std::make_unique<Session>(
+      runtime_, CopyStream(++last_session_, std::move(partitions), std::move(after)));
+  source.session->task = pull(source);
+  source.session->task.start();
 }
 
 bool CopyReceiver::is_paused() const {
   return cluster_.view->topology().body().parameters().migration_paused();
-}
-
-void CopyReceiver::look_at(Instant time) {
-  if (look_timer_ == 0) look_timer_ = runtime_.deadlines.set(time, *this, cookie(kLook));
 }
 
 bool CopyReceiver::has_disk_space() {
@@ -246,56 +229,83 @@ bool CopyReceiver::has_disk_space() {
   const bool was_low = runtime_.conditions.holds(Symptom::kLowSpaceForMove);
   const bool is_low = free < (was_low ? DiskSpace::alarm_end(needed) : needed);
   runtime_.conditions.set(Symptom::kLowSpaceForMove, is_low);
-  if (is_low) look_at(runtime_.now.at + kAskAgainMax);
+  if (is_low) timer_.wake_at(runtime_.now.at + kAskAgainMax);
   return free >= needed;
 }
 
-void CopyReceiver::ask(Source& source) {
-  if (is_paused() || !has_disk_space()) return;  // begin_streams() goes on
-  if (source.bucket.free_at() > runtime_.now.at) {
-    return ask_later(source, source.bucket.free_at() - runtime_.now.at);
+// It asks for one block ahead of the disk.
+Task<> CopyReceiver::pull(Source& source) {
+  Session& session = *source.session;
+  while (!session.stream.is_received()) {
+    pb::CopyReply reply = co_await ask(source);
+    if (reply.status() != pb::CopyReply::OK) {
+      const bool has_failed = reply.status() == pb::CopyReply::FAILED;
+      co_await wait(source, has_failed ? runtime_.now.at + kNotYet : back_off(source));
+      continue;
+    }
+    Block block = receive(source, reply);
+    while (source.storing) co_await session.has_stored;
+    tasks_.start(store(source, std::move(block)));
   }
-  pb::Envelope message;
-  pb::CopyRequest& request = *message.mutable_copy_request();
-  request.set_transition(transition_);
-  request.set_epoch(cluster_.view->epoch());
-  request.set_takes_rest(source.is_last_resort);
-  source.stream->ask(request);
-  runtime_.send(cluster_.address_of(source.id), Channel::kStream, message);
-  source.asked = true;
-  ask_later(source, source.ask_again);
+}
+
+Task<pb::CopyReply> CopyReceiver::ask(Source& source) {
+  Session& session = *source.session;
+  for (Duration patience = kAskAgain; !session.reply;) {
+    if (is_paused() || !has_disk_space()) {
+      co_await session.timer.wait();  // for begin_streams()
+    } else if (source.bucket.free_at() > runtime_.now.at) {
+      co_await wait(source, source.bucket.free_at());
+    } else {
+      pb::Envelope message;
+      pb::CopyRequest& request = *message.mutable_copy_request();
+      request.set_transition(transition_);
+      request.set_epoch(cluster_.view->epoch());
+      request.set_takes_rest(source.is_last_resort);
+      session.stream.ask(request);
+      runtime_.send(cluster_.address_of(source.id), Channel::kStream, message);
+      session.asked = true;
+      co_await wait(source, runtime_.now.at + patience);
+      patience = std::min(patience * 2, kAskAgainMax);
+    }
+  }
+  co_return *std::exchange(session.reply, std::nullopt);
+}
+
+Task<> CopyReceiver::wait(Source& source, Instant until) {
+  co_await source.session->timer.wait(until);
+  if (!source.session->reply && is_stalled(source)) timer_.wake();  // others may have the same data
+}
+
+Instant CopyReceiver::back_off(Source& source) const {
+  return runtime_.now.at +
+         std::exchange(source.not_yet, std::min(source.not_yet * 2, kAskAgainMax));
 }
 
 void CopyReceiver::on_reply(pb::Envelope& message) {
   pb::CopyReply& reply = *message.mutable_copy_reply();
   const auto source = std::ranges::find(sources_, NodeId{message.from()}, &Source::id);
-  if (source == sources_.end() || !source->stream) return;
+  if (source == sources_.end() || !source->session) return;
+  Session& session = *source->session;
   const bool is_fit = runtime_.keeps(Rule::kSessionFence)
-                          ? source->asked && source->stream->fits(reply)
-                          : source->stream->has_room_for(reply);
+                          ? session.asked && session.stream.fits(reply)
+                          : session.stream.has_room_for(reply);
   if (!is_fit) return;
-  source->asked = false;
-  runtime_.deadlines.cancel(std::exchange(source->timer, 0));
-  if (reply.status() == pb::CopyReply::FAILED) return on_failed(*source);
-  if (reply.status() != pb::CopyReply::OK) return wait(*source);
-  source->ask_again = kAskAgain;
-  Block block = receive(*source, reply);
-  if (source->storing) {
-    source->next = std::move(block);
-  } else {
-    store(*source, std::move(block));
+  if (reply.status() == pb::CopyReply::FAILED) {
+    source->failed.insert(session.stream.partition());
+    note_if_copied(session.stream.partition());
+    confirm_soon(kConfirmInterval);  // the others may have been enough
+    if (!session.stream.postpone()) {
+      runtime_.env.log(
+          LogLevel::kError,
+          cluster_.name_of(source->id) + " cannot read data that moves here; it is asked again");
+      source->session.reset();
+      return timer_.wake_at(runtime_.now.at + kAskAgainMax);
+    }
   }
-}
-
-void CopyReceiver::on_failed(Source& source) {
-  source.failed.insert(source.stream->partition());
-  note_if_copied(source.stream->partition());
-  confirm_soon(kConfirmInterval);  // the others may have been enough
-  if (source.stream->postpone()) return ask_later(source, kNotYet);
-  runtime_.env.log(LogLevel::kError, cluster_.name_of(source.id) +
-                                         " cannot read data that moves here; it is asked again");
-  end(source);
-  ask_later(source, kAskAgainMax);
+  session.asked = false;
+  session.reply = std::move(reply);
+  session.timer.wake();
 }
 
 CopyReceiver::Block CopyReceiver::receive(Source& source, pb::CopyReply& reply) {
@@ -303,20 +313,21 @@ CopyReceiver::Block CopyReceiver::receive(Source& source, pb::CopyReply& reply) 
   if (disk_.space) disk_.space->take(reply.block().size());
   if (expiry_.is_credible(reply.expiry_floor()))
     source_floor_ = std::max(source_floor_, reply.expiry_floor());
-  CopyStream& stream = *source.stream;
+  CopyStream& stream = source.session->stream;
   Block block{.bytes = std::move(*reply.mutable_block()),
               .summary = {reply.records(), reply.digest()},
               .purged = stream.purged(reply),
               .finished = stream.advance(reply),
-              .end = source.storing ? source.storing->end : source.stored};
+              .end = source.storing.value_or(source.stored),
+              .is_last = stream.is_received()};
   for (const uint32_t partition : block.finished) block.end.copied.insert(partition);
   block.end.begun.reset();
-  block.end.after = stream.is_received() ? std::nullopt : stream.after();
+  block.end.after = block.is_last ? std::nullopt : stream.after();
   if (block.end.after) block.end.begun = stream.partition();
   return block;
 }
 
-void CopyReceiver::store(Source& source, Block block) {
+Task<> CopyReceiver::store(Source& source, Block block) {
   pb::CopyState state;
   state.set_transition(transition_);
   state.set_copied(block.end.copied.bytes());
@@ -334,19 +345,15 @@ void CopyReceiver::store(Source& source, Block block) {
     store.values.push_back(fence_.refuse(newest->hlc));
     store.purged = std::move(block.purged);
   }
-  runtime_.submit(*this, cookie(source), std::move(store));
-  source.storing = std::move(block);
-  if (!source.stream->is_received()) ask(source);
-}
-
-void CopyReceiver::on_stored(Source& source, const storage::StorageResult& result) {
-  const Block block = *std::exchange(source.storing, std::nullopt);
+  source.storing = block.end;
+  const storage::StorageResult result = co_await result_of(runtime_, std::move(store));
+  source.storing.reset();
+  // After a failure, the next session begins where the last good block ended.
+  if (block.is_last || !result.status.ok()) source.session.reset();
+  if (result.status.code() == StatusCode::kBusy) co_return timer_.wake_at(back_off(source));
   if (!result.status.ok()) {
-    // The next session begins where the last good block ended.
-    end(source);
-    if (result.status.code() == StatusCode::kBusy) return wait(source);
     runtime_.conditions.raise(Symptom::kMoveNotStored, {.detail = result.status.message()});
-    return ask_later(source, kAskAgainMax);
+    co_return timer_.wake_at(runtime_.now.at + kAskAgainMax);
   }
   runtime_.conditions.clear(Symptom::kMoveNotStored);
   source.not_yet = kNotYet;
@@ -356,45 +363,8 @@ void CopyReceiver::on_stored(Source& source, const storage::StorageResult& resul
   runtime_.metrics.copied_bytes += bytes;
   source.stored = block.end;
   for (const uint32_t partition : block.finished) note_if_copied(partition);
-  if (source.next) {
-    store(source, *std::exchange(source.next, std::nullopt));
-  } else if (source.stream && source.stream->is_received()) {
-    end(source);
-  }
-  confirm_soon(source.stream ? kConfirmInterval : Duration(0));
-  if (!source.stream) begin_streams();
-}
-
-void CopyReceiver::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
-  if (cookie >> kTaskBits != transition_) return;
-  const uint64_t task = cookie & ((uint64_t{1} << kTaskBits) - 1);
-  if (task == kLoad) return on_loaded(result);
-  if (task == kConfirm) return on_confirmed(result);
-  on_stored(sources_[task - kStream], result);
-}
-
-void CopyReceiver::on_deadline(uint64_t cookie) {
-  if (cookie >> kTaskBits != transition_) return;
-  const uint64_t task = cookie & ((uint64_t{1} << kTaskBits) - 1);
-  if (task == kLoad) return load();
-  if (task == kLook) {
-    look_timer_ = 0;
-    return look();
-  }
-  if (task == kConfirm) {
-    confirm_timer_ = 0;
-    return confirm();
-  }
-  if (task == kTell) {
-    tell_timer_ = 0;
-    return tell();
-  }
-  Source& source = sources_[task - kStream];
-  source.timer = 0;
-  if (!source.stream) return begin_streams();
-  if (source.asked) source.ask_again = std::min(source.ask_again * 2, kAskAgainMax);
-  ask(source);
-  if (is_stalled(source)) begin_streams();  // others may have the same data
+  confirm_soon(source.session ? kConfirmInterval : Duration(0));
+  source.session ? source.session->has_stored.raise() : begin_streams();
 }
 
 // ---- The progress of the CopyReceiver: when a partition is copied, how that becomes durable, and
@@ -453,33 +423,28 @@ void CopyReceiver::note_if_copied(uint32_t partition) {
 }
 
 void CopyReceiver::confirm_soon(Duration delay) {
-  if (copied_ == confirmed_ || confirming_ || confirm_timer_ != 0) return;
-  confirm_timer_ = runtime_.deadlines.set(runtime_.now.at + delay, *this, cookie(kConfirm));
+  if (confirming_.empty()) confirming_.start(confirm(delay));
 }
 
-void CopyReceiver::confirm() {
-  if (confirming_ || copied_ == confirmed_) return;
-  // The store may yet be given up, and the sources would drop their copies.
-  if (disk_.is_doubtful) return confirm_soon(kConfirmInterval);
-  if (expiry_.floor() < source_floor_) {
-    expiry_.raise(source_floor_);
-    return confirm_soon(kNotYet);
-  }
-  confirming_ = copied_;
-  pb::CopyState state;
-  state.set_transition(transition_);
-  state.set_copied(confirming_->bytes());
-  runtime_.submit(*this, cookie(kConfirm),
-                  storage::WriteMeta{{{std::string(kConfirmedName), state.SerializeAsString()}}});
-}
-
-void CopyReceiver::on_confirmed(const storage::StorageResult& result) {
-  const PartitionSet confirmed = *std::exchange(confirming_, std::nullopt);
-  if (result.status.ok()) {
-    confirmed_ = confirmed;
+Task<> CopyReceiver::confirm(Duration delay) {
+  while (copied_ != confirmed_) {
+    co_await wait_for(runtime_, std::exchange(delay, kConfirmInterval));
+    // The store may yet be given up, and the sources would drop their copies.
+    if (disk_.is_doubtful) continue;
+    if (expiry_.floor() < source_floor_) {
+      expiry_.raise(source_floor_);
+      delay = kNotYet;
+      continue;
+    }
+    const PartitionSet copied = copied_;
+    pb::CopyState state;
+    state.set_transition(transition_);
+    state.set_copied(copied.bytes());
+    storage::WriteMeta write{{{std::string(kConfirmedName), state.SerializeAsString()}}};
+    if (!(co_await result_of(runtime_, std::move(write))).status.ok()) continue;
+    confirmed_ = copied;
     tell();
   }
-  confirm_soon(kConfirmInterval);
 }
 
 bool CopyReceiver::needs_dead() const {
@@ -510,8 +475,8 @@ void CopyReceiver::describe(pb::StatusReply& reply) const {
         lives && std::ranges::any_of(source.failed.partitions(), [this](uint32_t partition) {
           return !copied_.contains(partition);
         });
-    advances |= !fails && source.stream;
-    if (source.stream || fails)
+    advances |= !fails && source.session;
+    if (source.session || fails)
       streams.push_back(cluster_.name_of(source.id) + (fails ? " (damaged)" : ""));
     if (!lives) dead.push_back(cluster_.view->distinct_name(source.id) + " (dead)");
   }
@@ -520,9 +485,14 @@ void CopyReceiver::describe(pb::StatusReply& reply) const {
   reply.set_copy_waits_for(list_of(std::move(streams.empty() && needs_dead() ? dead : streams)));
 }
 
+Task<> CopyReceiver::keep_telling() {
+  while (true) {
+    tell();
+    co_await wait_for(runtime_, kTellInterval);
+  }
+}
+
 void CopyReceiver::tell() {
-  runtime_.deadlines.cancel(tell_timer_);
-  tell_timer_ = runtime_.deadlines.set(runtime_.now.at + kTellInterval, *this, cookie(kTell));
   if (disk_.is_doubtful) return;
   pb::Envelope message;
   message.mutable_copy_progress()->set_transition(transition_);

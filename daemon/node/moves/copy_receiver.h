@@ -8,18 +8,19 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "daemon/node/base/await.h"
 #include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/disk_state.h"
 #include "daemon/node/base/health_state.h"
 #include "daemon/node/base/partition_set.h"
 #include "daemon/node/base/purge_fence.h"
-#include "daemon/node/base/runtime.h"
 #include "daemon/node/base/throttle.h"
 #include "daemon/node/base/token_bucket.h"
 #include "daemon/node/moves/copy_rules.h"
@@ -30,7 +31,7 @@
 
 namespace torc::node {
 
-class CopyReceiver final : public Part {
+class CopyReceiver {
  public:
   static constexpr size_t kStreamsMax = 2;  // at once, each from another source; and stalled ones
   // A longer list of partitions takes several sessions, each with a snapshot of its own.
@@ -75,8 +76,6 @@ class CopyReceiver final : public Part {
   void on_view_changed();
   void on_liveness_changed() { look(); }
   void on_reply(pb::Envelope& message);
-  void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
-  void on_deadline(uint64_t cookie) override;
 
   // Fills in what this member has to copy, and how far it is.
   void describe(pb::StatusReply& reply) const;
@@ -85,15 +84,6 @@ class CopyReceiver final : public Part {
   }
 
  private:
-  struct Source;
-
-  // Cookies of the disk and of timers; those of streams have the source's number added. The
-  // transition stands above them, so that what was begun in an earlier one changes nothing.
-  enum Task : uint64_t { kLoad, kConfirm, kTell, kLook, kStream };
-  static constexpr int kTaskBits = 13;
-  uint64_t cookie(uint64_t task) const { return transition_ << kTaskBits | task; }
-  uint64_t cookie(const Source& source) const;
-
   // A place in the source's data: partitions that are whole, and one that is there up to a key.
   struct Place {
     PartitionSet copied{};
@@ -106,20 +96,29 @@ class CopyReceiver final : public Part {
     std::vector<storage::PurgedRange> purged;
     std::vector<uint32_t> finished;  // partitions
     Place end;                       // of what is stored with it
+    bool is_last;                    // of its session
+  };
+  struct Session {
+    Session(Runtime& runtime, CopyStream begun)
+        : stream(std::move(begun)), timer(runtime), has_stored(runtime.scheduler) {}
+
+    CopyStream stream;
+    bool asked = false;  // and not answered
+    std::optional<pb::CopyReply> reply;
+    Timer timer;
+    Signal has_stored;
+    Task<> task;
   };
   struct Source {
     NodeId id;
     Place stored{};
-    std::optional<CopyStream> stream{};  // while a session runs
-    std::optional<Block> storing{};  // one at a time, so that the stored place has no gap before it
-    std::optional<Block> next{};     // received meanwhile
-    bool asked = false;              // and not answered
-    Duration ask_again = kAskAgain;
+    // Where the block ends that is being stored. One at a time, so that `stored` has no gap.
+    std::optional<Place> storing{};
     Duration not_yet = kNotYet;
     PartitionSet failed;          // that it could not read
     bool is_last_resort = false;  // the session asks for those again
     TokenBucket bucket{};
-    Deadlines::Handle timer = 0;
+    std::unique_ptr<Session> session{};  // never ended by its own task
   };
 
   Move move_of(uint32_t partition) const;
@@ -138,31 +137,32 @@ class CopyReceiver final : public Part {
   // others are asked for the same data.
   bool is_stalled(const Source& source) const;
 
-  void load();
-  void on_loaded(const storage::StorageResult& result);
+  // Loads what was copied, and then looks whenever the timer says.
+  Task<> run();
+  // Finds what is to be copied from whom. Returns the names under which the progress is stored.
+  std::vector<std::string> plan();
+  void take_progress(const storage::ReadMetaResult& read);
   bool is_paused() const;
   // Keeps some of the disk free: RocksDB aborts the process on a full one. An alarm tells.
   bool has_disk_space();
   // Finds copies that are whole, as after a restart or when a leaving source has died, and goes on.
   void look();
-  void look_at(Instant time);  // looks again then whether a session can begin
   void begin_streams();
   // Those to copy a partition from next. One that could not read it is asked again only when the
   // others are not enough.
   std::vector<NodeId> sources_of(uint32_t partition, std::span<const Source* const> living) const;
   void begin(Source& source, std::vector<uint32_t> partitions);
-  void end(Source& source);
-  // Asks for the next block, when the disk and the rate allow it.
-  void ask(Source& source);
-  void ask_later(Source& source, Duration delay);
-  void wait(Source& source);  // ever longer, until a block is stored
-  void on_failed(Source& source);
+  Task<> pull(Source& source);
+  // For the next block, when the disk and the rate allow it, until it is answered.
+  Task<pb::CopyReply> ask(Source& source);
+  // Or until the source answers, or the rate changes.
+  Task<> wait(Source& source, Instant until);
+  Instant back_off(Source& source) const;  // ever longer, until a block is stored
   Block receive(Source& source, pb::CopyReply& reply);
-  void store(Source& source, Block block);
-  void on_stored(Source& source, const storage::StorageResult& result);
+  Task<> store(Source& source, Block block);
   void confirm_soon(Duration delay);
-  void confirm();
-  void on_confirmed(const storage::StorageResult& result);
+  Task<> confirm(Duration delay);
+  Task<> keep_telling();
   void tell();
 
   static constexpr std::string_view kConfirmedName = "copied";
@@ -188,13 +188,13 @@ class CopyReceiver final : public Part {
   PartitionSet copied_;          // whole, from all sources they need
   PartitionSet confirmed_;       // and durable
   uint64_t source_floor_ = 0;    // the highest expiry floor that came with a copy
-  std::optional<PartitionSet> confirming_;
-  Deadlines::Handle confirm_timer_ = 0;
-  Deadlines::Handle tell_timer_ = 0;
-  Deadlines::Handle look_timer_ = 0;
-  uint64_t bytes_ = 0;  // copied in this transition
+  uint64_t bytes_ = 0;           // copied in this transition
   FlowRate rate_{};
   uint64_t rate_max_ = 0;  // bytes/s of each stream
+  Timer timer_{runtime_};
+  // These end with the transition, before its sources.
+  TaskGroup confirming_{runtime_};
+  TaskGroup tasks_{runtime_};
 };
 
 }  // namespace torc::node

@@ -45,6 +45,7 @@ struct ReceiverBench : MovesBench {
   void adopt(std::shared_ptr<const ClusterView> view) {
     context.cluster.view = std::move(view);
     receiver.on_view_changed();
+    context.runtime.scheduler.run();
   }
 
   struct Asked {
@@ -79,7 +80,10 @@ struct ReceiverBench : MovesBench {
     reply.set_last_key(last_key);
     return message;
   }
-  void reply(pb::Envelope message) { receiver.on_reply(message); }
+  void reply(pb::Envelope message) {
+    receiver.on_reply(message);
+    context.runtime.scheduler.run();
+  }
   // Everything that was asked for, at once.
   void reply_all(const Asked& asked) {
     reply(answer(asked, static_cast<uint32_t>(asked.request.partitions_size())));
