@@ -2,13 +2,10 @@
 
 import random
 from collections.abc import Generator, Iterator
-from typing import TYPE_CHECKING
 
 from .daemon import Daemon
+from .scene import Scene
 from .topology_faults import peers, tool, until
-
-if TYPE_CHECKING:
-    from .run import Run
 
 NAME = "attrition"
 HELP = "machines are destroyed and new ones started until none of the first is left; alone, and not in all"
@@ -16,7 +13,7 @@ OUT_AFTER_SECONDS = 5
 HEAL_SECONDS = 120
 
 
-def steps(run: "Run", healing_times: list[float]) -> Iterator[float]:
+def steps(run: Scene, healing_times: list[float]) -> Iterator[float]:
     """Appends to `healing_times` the seconds from each death until all keys have their copies again."""
     draw = random.Random(f"{run.options.seed} attrition")
     if not (yield from tool(run, "autopilot", "--out-after", f"{OUT_AFTER_SECONDS}s")):
@@ -33,7 +30,7 @@ def steps(run: "Run", healing_times: list[float]) -> Iterator[float]:
             return
 
 
-def _heal(run: "Run", victim: Daemon, draw: random.Random, healing_times: list[float]) -> Generator[float, None, bool]:
+def _heal(run: Scene, victim: Daemon, draw: random.Random, healing_times: list[float]) -> Generator[float, None, bool]:
     """A new machine arrives before the victim is found dead, while its copies are made, or afterwards."""
     observer = run.observer
     assert observer is not None
@@ -45,8 +42,8 @@ def _heal(run: "Run", victim: Daemon, draw: random.Random, healing_times: list[f
             newcomer = run.cluster.add(max(run.cluster.daemons) + 1)
             run.note(f"{newcomer.name} joins")
             newcomer.start("--join", peers(run, newcomer))
-        member = observer.member(victim.name)
-        if healed is None and member["state"] == "out" and observer.status["copies_missing"] == 0:
+        member, status = observer.member(victim.name), observer.status
+        if healed is None and status and member["state"] == "out" and status["copies_missing"] == 0:
             healed = run.now()
             healing_times.append(healed - died)
             run.note(f"three copies again after {healed - died:.1f} s")

@@ -1,7 +1,7 @@
 """Faults: what can go wrong in a run. A fault is a generator: it breaks something, yields the seconds until it wants to
 go on, and repairs what it broke before it ends. At least one daemon is up when it begins.
 
-`run` is the Run it belongs to, `draw` its own random numbers, `seconds` how long it should last. What it does it reports
+`run` is the Scene it belongs to, `draw` its own random numbers, `seconds` how long it should last. What it does it reports
 by `run.note(text)`. A fault that cannot happen now just ends.
 """
 

@@ -2,14 +2,11 @@
 
 import random
 from collections.abc import Generator, Iterator
-from typing import TYPE_CHECKING
 
 from .daemon import Daemon
 from .resp import Connection, ReplyError
+from .scene import Scene
 from .topology_faults import tool, until
-
-if TYPE_CHECKING:
-    from .run import Run
 
 NAME = "zone"
 RACKS = ("a", "b", "c", "a")  # of the daemons in order, repeated
@@ -17,7 +14,7 @@ PROMISES = {NAME: "without one rack, a restarted daemon serves and the topology 
 PATIENCE_SECONDS = 30
 
 
-def is_judged(run: "Run") -> bool:
+def is_judged(run: Scene) -> bool:
     """Beside other faults, more than one rack may be missing."""
     return bool(run.options.faults == [NAME])
 
@@ -32,7 +29,7 @@ def _takes_writes(daemon: Daemon) -> bool:
     return not any(isinstance(reply, ReplyError) for reply in replies)
 
 
-def _restart_and_change(run: "Run", survivor: Daemon) -> Generator[float, None, str | None]:
+def _restart_and_change(run: Scene, survivor: Daemon) -> Generator[float, None, str | None]:
     """Returns what has failed, if anything."""
     run.note(f"restart {survivor.name}")
     survivor.kill()
@@ -44,7 +41,7 @@ def _restart_and_change(run: "Run", survivor: Daemon) -> Generator[float, None, 
     return None
 
 
-def zone(run: "Run", draw: random.Random, seconds: float) -> Iterator[float]:
+def zone(run: Scene, draw: random.Random, seconds: float) -> Iterator[float]:
     """SIGKILL to all daemons of a rack. Meanwhile a survivor restarts, and an epoch is decided."""
     if len(run.cluster.up()) < len(run.cluster.members()):
         return
