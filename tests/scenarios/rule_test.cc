@@ -196,7 +196,7 @@ TEST_CASE("rules: a copy would miss the writes that the source has not yet store
 // n2 sleeps through a write, and n3 loses its disk. n1 is down while n3 copies.
 TEST_CASE("rules: a copy of one owner would miss what the others were told") {
   check_needed(Rule::kMergeSources, [](RuleSet rules) {
-    MoveStory story(ClusterOptions{.seed = 2, .nodes = 5, .rules = rules});
+    MoveStory story(ClusterOptions{.seed = 5, .nodes = 5, .rules = rules});
     story.begin(5);
     story.change(0, {.weights = {{"n4", 0}, {"n5", 0}}});
     story.settle();
