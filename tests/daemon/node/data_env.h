@@ -15,7 +15,7 @@
 #include "daemon/node/base/env.h"
 #include "daemon/node/coordinator/coordinator.h"
 #include "daemon/node/repair/healer.h"
-#include "daemon/node/repair/sweeper.h"
+#include "daemon/node/repair/leftover_collector.h"
 #include "daemon/node/replica/replica.h"
 #include "daemon/node/time/clock_keeper.h"
 #include "daemon/node/time/expiry_clock.h"
@@ -306,8 +306,8 @@ class DataEnv : public Env,
                           context.disk, clock,           expiry,       links,
                           redialer,     stand_ins,       *this,        *this};
   Pages pages{runtime, context.cluster, context.time, expiry, links, redialer, *this};
-  Healer healer{runtime.inner, coordinator, pages, stand_ins};
-  Sweeper sweeper{runtime, context.cluster, coordinator};
+  Healer healer{runtime, coordinator, pages, stand_ins};
+  LeftoverCollector leftovers{runtime, context.cluster, healer};
   storage::MemoryEngine engine;
   std::vector<Sent> sent;  // with what n1 tells itself, unless that is of a batch
   std::vector<storage::StorageRequest> submitted;
@@ -321,7 +321,7 @@ class DataEnv : public Env,
       replica.on_clock_ready();
     }
     while (!runtime.own_messages.empty() || runtime.permits.grant() || coordinator.follow_up() ||
-           !runtime.inner.is_idle()) {
+           !runtime.inner.is_idle() || runtime.scheduler.run()) {
       for (pb::Envelope& message : std::exchange(runtime.own_messages, {})) {
         if (message.has_batch()) {
           replica.on_batch(message);
