@@ -43,7 +43,8 @@ size_t plan_memory(size_t bytes, EventLoopConfig& loop, storage::StoreMemory& st
   loop.node.permit_bytes = std::min(loop.node.permit_bytes, share(2));
   loop.node.offered_bytes_max = std::min(loop.node.offered_bytes_max, share(13));
   loop.node.replica_bytes_max = share(4);
-  loop.node.transaction_keys_max = share(20) / kTransactionKeyBytes;
+  loop.node.transaction_keys_max =
+      std::min<size_t>(loop.node.transaction_keys_max, share(20) / kTransactionKeyBytes);
   loop.node.page_cache_bytes = share(4);
   loop.node.tracking_bytes_max = share(2);
 

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "daemon/node/base/request.h"
 #include "daemon/node/base/rules.h"
 #include "membership/address.h"
 #include "membership/gossip.h"
@@ -103,7 +104,7 @@ struct NodeConfig {
   // Replica requests waiting for storage, and their keys and records; more are refused with BUSY.
   size_t replica_requests_max = 65'536;
   size_t replica_bytes_max = 256 << 20;
-  size_t transaction_keys_max = SIZE_MAX;  // of all large ones together
+  size_t transaction_keys_max = TransactionRequest::kKeysMax;  // of all large ones together
   size_t page_cache_bytes = 64 << 20;      // of large collections, at their coordinator
   size_t tracking_bytes_max = 64 << 20;    // of the keys that clients have cached
   storage::TreeLimits tree;                // smaller only in tests

@@ -182,6 +182,7 @@ Task<bool> Batch::run() {
   run_.begin_ms = context_.expiry.begin_ms();
   run_.rules = runtime_.config.rules;
   run_.limits = runtime_.config.tree;
+  run_.keys_max = runtime_.config.transaction_keys_max;
   if (is_transaction_) run_.take_one_time(context_.expiry.now_ms());
   if (locks_keys()) {
     run_.peek = [view = context_.cluster.view, self = context_.cluster.self, &env = runtime_.env](

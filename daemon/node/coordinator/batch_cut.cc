@@ -11,6 +11,7 @@ namespace {
 
 // A commit that begins at the last moment would leave the outcome unknown.
 constexpr Duration kCommitTimeMin = std::chrono::milliseconds(200);
+constexpr uint32_t kExtendedTriesMax = 3;
 
 Command as_transaction(Command& command) {
   auto& atomic = std::get<AtomicRequest>(command.request);
@@ -110,7 +111,7 @@ void Batch::move_on(std::span<Command> leaving, Mode next_mode, Past next_past) 
     if (command.place != 0 && !follows && !next_past.is_bound()) answer(command, {});
     if (command.is_answered && !next_past.is_bound()) continue;
     // Not for each try of a transaction, which would never end.
-    if (!is_transaction_ || next_mode != mode)
+    if (!is_transaction_ || next_mode != mode || next_past.tries <= kExtendedTriesMax)
       command.deadline = std::max(command.deadline + more_time_, extended_until());
     command.has_joined = false;
     const bool was_answered = std::exchange(command.is_answered, true);  // here

@@ -465,8 +465,7 @@ bool Batch::add_keys_of_transactions() {
 }
 
 bool Batch::has_room_for_keys(size_t keys, size_t bytes) {
-  const size_t keys_max =
-      std::min(TransactionRequest::kKeysMax, runtime_.config.transaction_keys_max);
+  const size_t keys_max = runtime_.config.transaction_keys_max;
   if (keys > keys_max || bytes > TransactionRequest::kKeyBytesMax) {
     fail_alone({ErrorReply::kTooBig,
                 "the transaction would use more than " + std::to_string(keys_max) + " keys" +

@@ -55,6 +55,7 @@ Keyspace run_steps(const pb::AtomicCommand& command, std::span<Key> keys, uint64
                     .is_hurried = !effort.may_take_long};
   keyspace.pages = &effort.pages;
   keyspace.limits = run.limits;
+  keyspace.keys_max = run.keys_max;
   keyspace.guess = effort.guess ? &effort.guess : nullptr;
   keyspace.notified.classes = run.notified.classes;
   if (effort.waiter != nullptr) {

@@ -81,6 +81,7 @@ struct Run {
   std::optional<uint64_t> begin_ms{};  // as ExpiryClock tells
   RuleSet rules{};
   storage::TreeLimits limits{};
+  size_t keys_max = TransactionRequest::kKeysMax;
   std::string decision{};           // of transactions: its key
   bool may_commit_at_once = false;  // by their level
   EventList notified{};             // its classes are given

@@ -110,6 +110,7 @@ struct Keyspace {
   bool lists_used_keys = false;  // as the command asks
   // Likewise these keys, which stand here as `guess` has them, or else as absent (other_keys.h).
   std::map<std::string, Key, std::less<>> lacking{};
+  size_t keys_max = TransactionRequest::kKeysMax;  // with those
   size_t lacking_name_bytes = 0;
   size_t guessed_bytes = 0;  // of their values
   const Guess* guess = nullptr;

@@ -25,9 +25,9 @@ std::string reach_key(Database database, std::string_view name, const Caller& ca
     return {};
   const auto behind = keyspace.lacking.lower_bound(stored);
   if (behind != keyspace.lacking.end() && behind->first == stored) return {};
-  if (keyspace.keys.size() + keyspace.lacking.size() >= TransactionRequest::kKeysMax ||
+  if (keyspace.keys.size() + keyspace.lacking.size() >= keyspace.keys_max ||
       keyspace.lacking_name_bytes + stored.size() > TransactionRequest::kKeyBytesMax) {
-    return "TOOBIG one step can have at most " + std::to_string(TransactionRequest::kKeysMax) +
+    return "TOOBIG one step can have at most " + std::to_string(keyspace.keys_max) +
            " keys, of " + std::to_string(TransactionRequest::kKeyBytesMax >> 20) + " MiB together";
   }
   keyspace.lacking_name_bytes += stored.size();

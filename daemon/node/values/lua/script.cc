@@ -327,7 +327,7 @@ class Run {
     int64_t bytes = 0;
     for (const size_t i : command.keys_in(arguments)) {
       const Key* const key = keyspace_.find(storage::stored_key(caller_.database, arguments[i]));
-      if (key != nullptr && key->state.value) bytes += std::ssize(*key->state.value);
+      if (key != nullptr) bytes += static_cast<int64_t>(root_bytes_of(key->state));
     }
     return bytes;
   }
