@@ -99,7 +99,7 @@ struct Keyspace {
   bool is_listing = false;         // the room has grown to kListingBytesMax
   size_t returned_bytes_max = 0;   // of the command
   size_t withheld_bytes = 0;       // about, of the replies that were not made because of that
-  int64_t root_growth_bytes = 0;  // of all large collections
+  int64_t root_growth_bytes = 0;   // of all large collections
   std::vector<pb::Publication> publications{};
   EventList notified{};
   std::string retry_words{};             // as in pb::AtomicOutcome

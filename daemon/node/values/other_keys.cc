@@ -27,8 +27,8 @@ std::string reach_key(Database database, std::string_view name, const Caller& ca
   if (behind != keyspace.lacking.end() && behind->first == stored) return {};
   if (keyspace.keys.size() + keyspace.lacking.size() >= keyspace.keys_max ||
       keyspace.lacking_name_bytes + stored.size() > TransactionRequest::kKeyBytesMax) {
-    return "TOOBIG one step can have at most " + std::to_string(keyspace.keys_max) +
-           " keys, of " + std::to_string(TransactionRequest::kKeyBytesMax >> 20) + " MiB together";
+    return "TOOBIG one step can have at most " + std::to_string(keyspace.keys_max) + " keys, of " +
+           std::to_string(TransactionRequest::kKeyBytesMax >> 20) + " MiB together";
   }
   keyspace.lacking_name_bytes += stored.size();
   auto& [kept_name, key] = *keyspace.lacking.try_emplace(behind, std::move(stored));

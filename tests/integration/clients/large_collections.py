@@ -101,7 +101,8 @@ def verify():
 class Meanwhile:
     """Another client repeats a transaction, which `commands` makes of a number that grows."""
 
-    def __init__(self, commands):
+    def __init__(self, commands, port=PORT):
+        self._port = port
         self.waits = []
         self.errors = []
         self._is_done = threading.Event()
@@ -118,7 +119,7 @@ class Meanwhile:
 
     def _repeat(self, commands):
         try:
-            with Connection(("127.0.0.1", PORT), 60) as other:
+            with Connection(("127.0.0.1", self._port), 60) as other:
                 for number in itertools.count():
                     began = time.monotonic()
                     reply = other.pipeline([["MULTI"], *commands(number), ["EXEC"]])[-1]
@@ -259,6 +260,20 @@ def copies():
         expect(words[0], timed(*words), ELEMENTS)
         holds("copy", kind, ELEMENTS)
     ask("DEL", "copy", "renamed")
+
+
+def copy_beside_pushes():
+    """With a million elements the list has 400 MB."""
+    add("RPUSH", "pushed", ((bytes(400),) for _ in range(ELEMENTS)))
+    with (Meanwhile(lambda _: [["RPUSH", "pushed", "here"]]) as here,
+          Meanwhile(lambda _: [["RPUSH", "pushed", "there"]], PORT + 1) as there):
+        for _ in range(3):
+            expect("COPY", timed("COPY", "pushed", "copy", "REPLACE"), 1)
+    expect("pushes that failed", here.errors + there.errors, [])
+    expect("the list", ask("LLEN", "pushed"), ELEMENTS + len(here.waits) + len(there.waits))
+    copied = ask("LLEN", "copy")
+    expect("the copy is its beginning", ask("LRANGE", "copy", ELEMENTS - 1, -1), ask("LRANGE", "pushed", ELEMENTS - 1, copied - 1))
+    ask("DEL", "pushed", "copy")
 
 
 def ends():
