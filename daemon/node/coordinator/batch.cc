@@ -185,12 +185,8 @@ Task<bool> Batch::run() {
   run_.keys_max = runtime_.config.transaction_keys_max;
   if (is_transaction_) run_.take_one_time(context_.expiry.now_ms());
   if (locks_keys()) {
-    run_.peek = [view = context_.cluster.view, self = context_.cluster.self, &env = runtime_.env](
-                    std::string_view key, bool may_read) {
-      const uint32_t partition = view->partition_of(key);
-      return contains(view->owners(partition), self) ? env.peek(partition, key, may_read)
-                                                     : std::nullopt;
-    };
+    run_.own = OwnCopies(context_.cluster, runtime_.env);
+    run_.trusts_own_roots = past.overtaken == 0;
   }
   if (locks_keys() && !rows_.empty()) {
     run_.decision = storage::decision_key(rows_.front().round.partition(), rows_.front().ballot);
@@ -201,7 +197,9 @@ Task<bool> Batch::run() {
 
   // Commands that have happened only need their record to stay.
   const auto due = std::span<const Command>(commands).first(happened_ ? 0 : commands.size());
-  PageSet pages(context_.page_cache.get());
+  PageSet pages(context_.page_cache.get(), run_.own);
+  // Else a batch of scripts would run twice if one of them makes a large value.
+  if (locks_keys()) pages.prepare(runtime_.env.random());
   run_.run(due, pages, false);
   if (!Execution::is_needed(run_, pages)) co_return judge_run();
   // What is slow to run is to hold up only its own key.

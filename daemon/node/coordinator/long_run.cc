@@ -71,7 +71,7 @@ const Reply* LongRun::await_answer(std::string_view words, Request asked) {
 
 std::string LongRun::await_record(std::string_view name, bool may_be_own, bool may_ask) {
   std::optional<std::string> own;
-  if (may_be_own && !is_dropped_) while_waiting(*this, [&] { own = run.peek(name, true); });
+  if (may_be_own && !is_dropped_) while_waiting(*this, [&] { own = run.own.record(name, true); });
   if (own) return *std::move(own);
   key = name;
   return may_ask && await(Wish::kRecord) ? std::move(record) : std::string();

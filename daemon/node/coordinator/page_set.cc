@@ -7,6 +7,9 @@
 namespace torc::node {
 namespace {
 
+// More are fetched, which takes a permit, and fills the cache.
+constexpr size_t kOwnBytesMax = 1 << 20;
+
 // A generation is a random number.
 uint64_t cache_place_of(const storage::PageId& id) {
   return id.generation + (id.number << 20);
@@ -60,6 +63,7 @@ std::optional<std::string_view> PageSet::find(std::string_view key, const storag
   if (at == pages_.end()) {
     PageBytes cached = cache_ != nullptr ? cache_->find(id) : nullptr;
     if (cached != nullptr && shared_cache_ == nullptr) return *cached;
+    if (cached == nullptr && own_ && bytes_ < kOwnBytesMax) cached = own_.page(key, id);
     if (cached != nullptr) add(id, std::move(cached));
     at = pages_.try_emplace(id).first;
   }

@@ -1,5 +1,5 @@
 // The pages of large collections at a coordinator: those that it has used lately, and those of one
-// run. A page is known by its checksum, so no copy is ever out of date. Pure.
+// run. A page is known by its checksum, so no copy is ever out of date.
 #pragma once
 
 #include <array>
@@ -12,8 +12,10 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
+#include "daemon/node/coordinator/own_copies.h"
 #include "daemon/node/values/waiter.h"
 #include "storage/tree/page_walk.h"
 #include "storage/tree/pages.h"
@@ -74,7 +76,8 @@ class PageSet final : public storage::PageSource {
   // That one command or transaction reads.
   static constexpr size_t kUsedMax = 20'000;
 
-  explicit PageSet(PageCache* cache = nullptr) : cache_(cache) {}
+  explicit PageSet(PageCache* cache = nullptr, OwnCopies own = {})
+      : cache_(cache), own_(std::move(own)) {}
 
   std::optional<std::string_view> find(std::string_view key, const storage::PageId& id) override;
 
@@ -118,6 +121,7 @@ class PageSet final : public storage::PageSource {
   };
 
   PageCache* cache_;
+  OwnCopies own_;
   std::shared_ptr<PageCache> shared_cache_;
   std::map<storage::PageId, Known> pages_;
   uint32_t run_ = 1;

@@ -88,8 +88,8 @@ struct Run {
   // Of each transaction: the keys that it has used in some run without having named them.
   std::vector<std::set<std::string, std::less<>>> unnamed{};
   uint32_t guessing_runs = 0;  // that have found new ones
-  // As in Env, for such keys.
-  std::function<std::optional<std::string>(std::string_view key, bool may_read)> peek{};
+  OwnCopies own{};                // for guesses at such keys
+  bool trusts_own_roots = false;  // the pages of one that is out of date may be gone
   std::unique_ptr<Trial> trial{};
   struct Answer {
     std::string words{};

@@ -35,7 +35,7 @@ class Transactions {
       draft.checkpoint();
       keys_.push_back(draft.key());
     }
-    if (run.peek) effort.guess = [this](std::string_view name) { return guess(name); };
+    if (run.own) effort.guess = [this](std::string_view name) { return guess(name); };
   }
 
   void run(std::span<const Command> commands) {
@@ -141,10 +141,10 @@ class Transactions {
     } else if (is_patient && !effort_.may_take_long) {
       run_.need = Need::kThread;
     } else if (peeked_bytes_ < kQuickBytesMax) {
-      record = run_.peek(name, false).value_or("");
+      record = run_.own.record(name, false).value_or("");
     }
-    // The pages of a root that is out of date may be gone.
-    AtomicState state = state_of_peek(name, record, run_.past_ms, is_patient);
+    AtomicState state =
+        state_of_peek(name, record, run_.past_ms, is_patient || run_.trusts_own_roots);
     peeked_bytes_ += state.value ? state.value->size() : 0;
     return state;
   }
