@@ -74,9 +74,9 @@ struct Key {
   bool is_tracked = false;
   std::optional<ValueType> former_type{};  // before the steps; only in a run with a Waiter
 
-  // None: there is no such key.
+  // As clients see it. None: there is no such key.
   std::optional<ValueType> type() const {
-    return state.value ? std::optional(state.type) : std::nullopt;
+    return state.value ? std::optional(storage::shown_type(state.type)) : std::nullopt;
   }
   std::string_view key_of_pages() const { return copied_from.value_or(name); }
 };

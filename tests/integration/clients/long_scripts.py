@@ -77,6 +77,8 @@ def questions():
         expect("KEYS", ask(command, "return redis.call('KEYS', 'a*')", 0), [b"a"])
     expect("own writes", ask("EVAL", "redis.call('RENAME', 'a', 'aa') return redis.call('KEYS', 'a*')", 0), [b"aa"])
     expect("SCAN", ask("EVAL", "return redis.call('SCAN', 0, 'MATCH', 'b', 'COUNT', 100)", 1, "b"), [b"0", [b"b"]])
+    scan = "redis.call('SETBIT', KEYS[1], 1e6, 1) return redis.call('SCAN', 0, 'MATCH', 'p*', 'TYPE', 'string', 'COUNT', 100)"
+    expect("a string in pages", ask("EVAL", scan, 1, "paged"), [b"0", [b"paged"]])
     expect("a wrong cursor", ask("EVAL", "return redis.pcall('SCAN', 'x')", 0), "-ERR invalid cursor")
     expect("DBSIZE", ask("EVAL", "local n = redis.call('DBSIZE') redis.call('SET', 'c', 1) return redis.call('DBSIZE') - n", 0), 1)
     expect("INFO", b"connected_clients:0" in ask("EVAL", "return redis.call('INFO', 'clients')", 0), False)
