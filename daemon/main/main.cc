@@ -246,7 +246,7 @@ std::string with_advice(std::string error, const Config& config, const shell::Lo
         "then leave out --replace, and keep this directory";
   }
   if (others == 0 && error.ends_with(storage::kDamageAdvice))  // it names no other way
-    error += ". If no other member has the data, docs/OPERATIONS.md says how to repair it";
+    error += ". If no other member has the data, docs/SALVAGE.md says how to repair it";
   if (config.self_repair && lost.is_place_damaged())
     error += ". It cannot repair itself, since its file PLACE is damaged, too";
   return error;
@@ -339,7 +339,7 @@ int run(Config config, StartWatch watch) {
                     lost.has_copy()
                         ? "the unfinished copy is deleted, and this daemon asks for another one"
                         : "the store is set aside, and this daemon waits until the others give it "
-                          "a copy of its data. If too many of them are lost, docs/OPERATIONS.md "
+                          "a copy of its data. If too many of them are lost, docs/SALVAGE.md "
                           "says how to repair the store");
     }
     if (Status aside = lost.set_aside(facts); !aside.ok()) {

@@ -214,8 +214,7 @@ Result<OpenedStore> open_store(const Config& config, const StorePast& past,
   const std::string loss = why_behind((*engine)->examination(), *signs);
   if (!loss.empty()) spdlog::error("{}: opens with what is left", loss);
   for (const fs::path& kept : (*engine)->kept_files())
-    spdlog::warn("{} may hold writes that the store has lost: see docs/OPERATIONS.md",
-                 kept.string());
+    spdlog::warn("{} may hold writes that the store has lost: see docs/SALVAGE.md", kept.string());
 
   if (!(*engine)->repeat_in_logs(start_keys(), signs->is_accepted || signs->is_repaired))
     return std::unexpected(store_without_oldest(dir));

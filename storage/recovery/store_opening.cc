@@ -47,7 +47,7 @@ Status refusal_of(const std::string& dir, const Examination& found) {
   if (found.verdict == Verdict::kUnreadable) {
     words +=
         ". Or try `ldb repair` on a copy and, if that fails, `torc salvage`: see "
-        "docs/OPERATIONS.md";
+        "docs/SALVAGE.md";
   } else if (has_records(dir)) {
     words += ". " + accept_loss_advice(dir);
   }

@@ -202,7 +202,7 @@ Result<bool> has_lost_synced_file(const fs::path& dir) {
 std::string accept_loss_advice(const fs::path& dir) {
   const char* const repair = is_repaired_by_hand(dir).value_or(false)
                                  ? ""
-                                 : " in which `ldb repair` may find more (docs/OPERATIONS.md),";
+                                 : " in which `ldb repair` may find more (docs/SALVAGE.md),";
   return std::string("Else keep a copy of the directory,") + repair +
          " and open it with what is left: touch " + (dir / kAcceptLossFile).string();
 }

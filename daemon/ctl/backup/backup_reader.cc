@@ -171,7 +171,7 @@ std::expected<std::unique_ptr<storage::Engine>, std::string> open_to_salvage(
   if (!storage::has_records(dir)) return std::unexpected("there is no store with keys in " + dir);
   if (!storage::read_format(dir).value_or(std::nullopt)) {
     return std::unexpected(dir +
-                           "/FORMAT is missing or damaged: docs/OPERATIONS.md says what to write "
+                           "/FORMAT is missing or damaged: docs/SALVAGE.md says what to write "
                            "into it");
   }
   using Reader = storage::CheckpointReader;
