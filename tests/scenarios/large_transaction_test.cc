@@ -141,10 +141,13 @@ TEST_CASE("large transactions: commands on their keys wait as long as they run")
                  [&](auto* reply) { served.push_back(is_served(reply)); });
     story.run_for(milliseconds(10));
   }
-  REQUIRE(story.run_until([&] { return served.size() == 12; }, seconds(30)));
+  // It waits only for one that waits.
+  story.submit(0, set_all({"x", "y"}, "3"),
+               [&](auto* reply) { served.push_back(is_served(reply)); });
+  REQUIRE(story.run_until([&] { return served.size() == 13; }, seconds(30)));
   CHECK(story.now() - began > Cluster::kRequestTimeout);
   CHECK(is_done == true);
-  CHECK(served == std::vector(12, true));
+  CHECK(served == std::vector(13, true));
   CHECK(story.read(1, "k9999") == "7");
 }
 

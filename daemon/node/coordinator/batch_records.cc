@@ -477,7 +477,11 @@ bool Batch::has_room_for_keys(size_t keys, size_t bytes) {
   }
   if (keys < Rounds::kOpenMax) return true;
   if (context_.transaction_keys - large_keys_ + keys > keys_max) {
-    try_again(kResendAfter);
+    // The others end, so this is no try, and takes none of its time.
+    const Instant until = now() + request_timeout(*context_.cluster.view);
+    for (Command& command : commands) command.deadline = std::max(command.deadline, until);
+    past.pause = kResendAfter;
+    carry_over(mode);
     return false;
   }
   context_.transaction_keys += keys - std::exchange(large_keys_, keys);

@@ -278,9 +278,19 @@ void Coordinator::leave_lines(Batch& batch, size_t from) {
 
 Instant Coordinator::runs_long_before(const Batch& batch) const {
   Instant until{};
-  for (const uint64_t name : batch.lines) {
-    const Batch* const first = name != 0 ? lines_.at(name).first : &batch;
-    if (first != &batch) until = std::max(until, first->runs_long_until());
+  std::set<const Batch*> seen{&batch};
+  for (std::vector<const Batch*> open{&batch}; !open.empty();) {
+    const Batch& waiting = *open.back();
+    open.pop_back();
+    // Then it is held back, by large transactions.
+    if (waiting.behind == 0 && context_.transaction_keys != 0)
+      return runtime_.now.at + request_timeout(*context_.cluster.view);
+    for (const uint64_t name : waiting.lines) {
+      const Batch* const first = name != 0 ? lines_.at(name).first : &batch;
+      if (!seen.insert(first).second) continue;
+      until = std::max(until, first->runs_long_until());
+      if (!first->has_begun()) open.push_back(first);
+    }
   }
   return until;
 }

@@ -95,6 +95,9 @@ Task<> Execution::run_on_thread(bool may_repeat) {
       const bool must_begin_again = !places.has_room(1, connection_);
       const bool needs_place = !must_begin_again || !may_repeat || long_run_->wish != Wish::kPages;
       if (must_begin_again) co_await run_job(&LongRun::drop);
+      // It waits without a permit, so without its pages.
+      if (must_begin_again && needs_place && end_ == End::kDone)
+        long_run_->pages = PageSet(context_.page_cache.get(), long_run_->run.own);
       if (needs_place && end_ == End::kDone) co_await take_place(places, place_);
       if (must_begin_again) break;
     }

@@ -33,7 +33,7 @@ class OwnCopies {
   // Null unless it is in memory.
   std::shared_ptr<const std::string> page(std::string_view key, const storage::PageId& id) const {
     const std::string name =
-        storage::page_key({view_->partition_of(key), id.generation, key}, id.number);
+        storage::page_key({view_->partition_of(key), id.generation, std::string(key)}, id.number);
     const std::string encoded = record(name, false).value_or("");
     const auto found = storage::RecordView::parse(encoded);
     if (!found || !is_key(*found) || storage::page_checksum(found->value) != id.checksum)

@@ -87,7 +87,7 @@ struct Run {
   EventList notified{};             // its classes are given
   // Of each transaction: the keys that it has used in some run without having named them.
   std::vector<std::set<std::string, std::less<>>> unnamed{};
-  uint32_t guessing_runs = 0;  // that have found new ones
+  uint32_t guessing_runs = 0;     // that have found new ones
   OwnCopies own{};                // for guesses at such keys
   bool trusts_own_roots = false;  // the pages of one that is out of date may be gone
   std::unique_ptr<Trial> trial{};

@@ -319,7 +319,8 @@ class Run {
     std::string error = run_call(*command, arguments, caller_, keyspace_, answer_);
     if (counts) grown_bytes_ += value_bytes(*command, arguments);
     // The run keeps such an answer.
-    if (is_question) grown_bytes_ += std::ssize(bytes_) + 3 * std::ssize(answer_);
+    constexpr int64_t kAnswerBytesMin = 256;
+    if (is_question) grown_bytes_ += kAnswerBytesMin + std::ssize(bytes_) + 3 * std::ssize(answer_);
     return error;
   }
 
