@@ -10,7 +10,13 @@
 namespace torc::node {
 
 struct NodeContext {
+  // The runtime only keeps references to the states, which are made after it.
+#pragma GCC diagnostic push
+#ifndef __clang__
+#pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
+#endif
   NodeContext(Env& env, const NodeConfig& config) : runtime(env, config, cluster, time, disk) {}
+#pragma GCC diagnostic pop
 
   // The cluster's time is the wall clock as it reads now, and goes on with the monotonic one.
   void know_time() {
