@@ -457,7 +457,6 @@ def transaction_limits():
     client, other = Client(1), Client(2)
     keys = [f"wide:{i}" for i in range(2001)]
     expect("2,000 keys", set_all(keys[:2000], "a"), str(["OK"] * 2000))
-    client.fails("1000000", "EVAL", "for i = 0, 1000000 do redis.call('EXISTS', i) end", 0)
     other.gets(["a"] * 2000 + [None], "MGET", *keys[:2001])
     other.gets(2000, "EVAL", "return #redis.call('MGET', unpack(KEYS))", 2000, *keys[:2000])
     expect("values of 1 MiB", set_all(keys[:8], "c" * MIB), str(["OK"] * 8))

@@ -276,6 +276,11 @@ def copy_beside_pushes():
     ask("DEL", "pushed", "copy")
 
 
+def too_many_keys():
+    fails("TOOBIG one step can have at most", "EVAL", "for i = 1, 200000 do redis.call('SET', 'many:' .. i, 1) end", 0)
+    expect("what it has written", ask("EXISTS", "many:1"), 0)
+
+
 def ends():
     """Each way to end a value; a new one has none of its elements."""
     for words in ("DEL", "hash"), ("PEXPIRE", "list", 1), ("SET", "zset", "plain"):
