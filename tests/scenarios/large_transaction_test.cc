@@ -91,7 +91,7 @@ TEST_CASE("large transactions: one that aborts undoes its own writes, and no oth
         script_step("for _, key in ipairs(KEYS) do redis.call('INCR', key) end", keys);
     for (int i = 0; i < 9; ++i) {
       const bool aborts = i % 3 == 1;
-      const pb::AtomicStep last = script_step(aborts ? "redis.pcall('KEYS', '*')" : "return 1");
+      const pb::AtomicStep last = script_step(aborts ? "redis.pcall('FLUSHDB')" : "return 1");
       story.submit(0, request_on(keys, {count, last}), [aborts](const node::Reply* reply) {
         REQUIRE(is_served(reply));
         CHECK(std::get<node::AtomicReply>(*reply).outcome.steps(0).aborts() == aborts);

@@ -104,7 +104,7 @@ TEST_CASE("record: what no writer can have meant is refused") {
   const std::array cases{Case{"a flush that is cut off", 1, '\x80', "v"},
                          Case{"a tombstone with a value", 1, 1, "v"},
                          Case{"shed, but with its bytes", 1, 2, "v"},
-                         Case{"an unknown type", 1, 4, "\6v"},
+                         Case{"an unknown type", 1, 4, "\7v"},
                          Case{"a tombstone with a type", 1, 1 | 4, "\1"},
                          Case{"malformed siblings", 1, 1 | 64, {"\1\0\0\0\xff", 5}},
                          Case{"no version", 2, 0, "v"}};

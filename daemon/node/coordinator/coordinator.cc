@@ -278,7 +278,7 @@ void Coordinator::leave_lines(Batch& batch, size_t from) {
 
 Instant Coordinator::runs_long_before(const Batch& batch) const {
   Instant until{};
-  std::set<const Batch*> seen{&batch};
+  std::set<RequestId> seen{batch.commands.front().id};
   for (std::vector<const Batch*> open{&batch}; !open.empty();) {
     const Batch& waiting = *open.back();
     open.pop_back();
@@ -287,9 +287,10 @@ Instant Coordinator::runs_long_before(const Batch& batch) const {
       return runtime_.now.at + request_timeout(*context_.cluster.view);
     for (const uint64_t name : waiting.lines) {
       const Batch* const first = name != 0 ? lines_.at(name).first : &batch;
-      if (!seen.insert(first).second) continue;
+      if (first == &batch) continue;
       until = std::max(until, first->runs_long_until());
-      if (!first->has_begun()) open.push_back(first);
+      if (!first->has_begun() && seen.insert(first->commands.front().id).second)
+        open.push_back(first);
     }
   }
   return until;

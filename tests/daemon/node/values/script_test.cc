@@ -116,9 +116,9 @@ TEST_CASE("script: an error that Redis gives too leaves its writes") {
 
 TEST_CASE("script: one key too many aborts it") {
   Key key{.name = "k1", .state = {"a"}};
-  Keyspace keyspace{.keys = {&key, 1}};
+  Keyspace keyspace{.keys = {&key, 1}, .keys_max = 1000};
   pb::AtomicCommand command;
-  *command.add_steps() = script_step("for i = 1, 100005 do redis.pcall('DEL', 'k' .. i) end");
+  *command.add_steps() = script_step("for i = 1, 1001 do redis.pcall('DEL', 'k' .. i) end");
   CHECK(apply(command, keyspace).steps(0).error().starts_with("TOOBIG"));
   CHECK(key.state == AtomicState{"a"});
   CHECK_FALSE(key.is_written);
