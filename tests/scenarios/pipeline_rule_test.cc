@@ -106,9 +106,9 @@ TEST_CASE("pipeline rules: slow syncs beside a rival cost no TIMEOUT") {
     DiskConfig& disk = story.node(owner).disk().config();
     disk.sync_min = disk.sync_max = milliseconds(600);
   }
-  for (int round = 0; round < 20; ++round) {
+  for (int round = 0; round < 100; ++round) {
     const auto sent = story.begin_all(kX, {put_request(kJob, "1"), put_request("ready", "1")});
-    story.run_for(std::chrono::microseconds(100) * round);
+    story.run_for(std::chrono::microseconds(20) * round);
     const auto rival = story.begin(kY, put_request(kJob, "2"));
     CHECK(story.await(sent[0]) == "OK");
     CHECK(story.await(rival) == "OK");

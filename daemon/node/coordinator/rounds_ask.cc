@@ -191,10 +191,14 @@ void Rounds::fetch(Row& row, const Copy& copy) {
   if ((sources & ~fetch.asked) != 0) return fetch_from(row, round.best_of(sources & ~fetch.asked));
   // All are sending it. To ask for more would make a slow link slower.
   if (!is_large && sources != 0 && (sources & ~sending) == 0) {
-    // A slow link brings other answers meanwhile. If none comes, it has been lost.
+    // A slow link brings other answers meanwhile. If none comes, or few are due, it has been lost.
+    constexpr size_t kFewRows = 8;
     Instant heard = fetch.since;
     for_each_of(sources, [&](uint32_t one) { heard = std::max(heard, round.link(one).heard_at); });
-    if (now() - heard >= 8 * kResendAfter) fetch_from(row, round.best_of(sources));
+    if (now() - heard >= 8 * kResendAfter ||
+        (context_.open_rows.size() <= kFewRows && now() - fetch.since >= 4 * kResendAfter)) {
+      fetch_from(row, round.best_of(sources));
+    }
     return;
   }
   const Duration patience = is_large ? 4 * kLeaseMax : kResendAfter;

@@ -91,14 +91,13 @@ bool Rounds::is_store_hopeful(const Row& row) const {
     return now() - began < 3 * kLeaseMax && row.quorum.is_met_by(round.possible());
   // Else two rivals on slow disks would refuse each other's retries in turn.
   // And one that runs long has too much to lose.
-  if (((terms.tries > 0 && now() - began < 3 * kLeaseMax) || terms.runs_long) &&
-      row.quorum.is_met_by(round.answered | (round.awaited() & row.promised))) {
-    return true;
-  }
-  if (now() - row.sent_at >= kResendAfter) return false;
-  ReplicaSet hopeful = round.answered;
+  const bool is_patient = (terms.tries > 0 && now() - began < 3 * kLeaseMax) || terms.runs_long;
+  if (!is_patient && now() - row.sent_at >= kResendAfter) return false;
+  ReplicaSet hopeful = round.answered | (is_patient ? round.awaited() & row.promised : 0);
+  // An owner takes a store that it has not promised, too, and is silent while it syncs.
+  const Duration silence_max = is_patient ? Duration(kLeaseMax) : Duration(kRetrySoon);
   for_each_of(round.awaited(), [&](uint32_t owner) {
-    if (now() - round.link(owner).heard_at < kRetrySoon) hopeful |= 1u << owner;
+    if (now() - round.link(owner).heard_at < silence_max) hopeful |= 1u << owner;
   });
   return row.quorum.is_met_by(hopeful);
 }
