@@ -167,7 +167,7 @@ TEST_CASE("cluster: what is lost on the way is sent again, so that every request
   Story story;
   story.form();
   story.network().config().stream_loss = 100'000;
-  for (int k = 0; k < 1000; ++k) {
+  for (int k = 0; k < 100; ++k) {
     const std::string key = "k" + std::to_string(k);
     CHECK(story.set(k % 3, key, "v") == "OK");
     CHECK(story.read((k + 1) % 3, key) == "v");

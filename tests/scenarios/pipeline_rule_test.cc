@@ -105,6 +105,7 @@ TEST_CASE("pipeline rules: slow syncs beside a rival cost no TIMEOUT") {
   for (const size_t owner : {WriteStory::kA, WriteStory::kB, WriteStory::kC}) {
     DiskConfig& disk = story.node(owner).disk().config();
     disk.sync_min = disk.sync_max = milliseconds(600);
+    disk.outliers = 0;  // one would outlast a request
   }
   for (int round = 0; round < 100; ++round) {
     const auto sent = story.begin_all(kX, {put_request(kJob, "1"), put_request("ready", "1")});

@@ -113,7 +113,7 @@ void Disk::submit(storage::StorageRequest request) {
 
 Duration Disk::latency(Duration low, Duration high) {
   Duration result = random_.between(low, high);
-  if (random_.chance(10'000)) result *= 20;
+  if (random_.chance(config_.outliers)) result *= 20;
   return std::min(result * config_.slowdown, kLatencyMax);
 }
 

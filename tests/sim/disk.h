@@ -25,6 +25,7 @@ struct DiskConfig {
   Duration script_time{};  // beside that of a read
   Duration sync_min = std::chrono::microseconds(100);
   Duration sync_max = std::chrono::microseconds(2000);
+  uint32_t outliers = 10'000;     // in a million take twenty times as long
   uint32_t slowdown = 1;          // multiplies every latency
   uint32_t sync_slowdown = 1;     // and this that of writes, as when reads come from memory
   bool loses_last_batch = false;  // the one under way when the power fails; else half of them
