@@ -15,6 +15,7 @@ constexpr uint64_t kNsPerWork = 20;
 constexpr uint64_t kWorkPerTiming = 20'000;  // of the libraries
 constexpr uint64_t kWorkOfAllocation = 8;
 constexpr uint64_t kScriptNsMax = 5'000'000'000;
+constexpr uint64_t kNsPerKey = 20'000;  // on top of that: to reach a key takes longer than in Redis
 constexpr uint64_t kNsOfTurn = 10'000'000;
 
 constexpr const char* kTooLong =
@@ -57,7 +58,7 @@ bool Sandbox::may_go_on() {
   }
   timed_at_ = work_;
   if (limit_met_ != nullptr) return false;
-  if (work_ > work_limit_ || ns_ > kScriptNsMax) {
+  if (work_ > work_limit_ || ns_ > kScriptNsMax + keys_ * kNsPerKey) {
     limit_met_ = is_timed() ? kOutOfTime : kTooLong;
   } else if (is_timed() ? ns_ - turn_began_.ns > kNsOfTurn
                         : waiter_ != nullptr && work_ - turn_began_.work > kWorkOfTurn) {
@@ -73,7 +74,8 @@ bool Sandbox::has_room_for(size_t lua_bytes) const {
          waiter_->await_room();
 }
 
-void Sandbox::hold(size_t bytes) {
+void Sandbox::hold(size_t bytes, size_t keys) {
+  keys_ = keys;
   held_bytes_ = bytes;
   if (!has_room_for(bytes_)) end_at_limit(kTooLarge);
 }

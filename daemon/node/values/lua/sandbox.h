@@ -43,8 +43,8 @@ class Sandbox {
 
   // Raises an error if that is too much, or if a limit was met before.
   void charge(uint64_t work);
-  // Likewise, for all the memory that the script has taken outside Lua.
-  void hold(size_t bytes);
+  // Likewise, for all the memory that the script has taken outside Lua. Its keys give it time.
+  void hold(size_t bytes, size_t keys);
   // Counts the time so far. False: a limit is met.
   bool may_go_on();
   // Also for any other error that Redis cannot give. The first one counts.
@@ -82,6 +82,7 @@ class Sandbox {
   void* const owner_;
   size_t bytes_;
   size_t held_bytes_ = 0;
+  size_t keys_ = 0;
   std::optional<std::span<char>> shielded_input_;
   const char* limit_met_ = nullptr;
   std::string given_error_;  // by end_at_limit()

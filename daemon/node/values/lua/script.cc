@@ -274,8 +274,9 @@ class Run {
           "TOOBIG the script makes more than 256 MiB of values, and nothing is written");
     }
     sandbox_.hold(static_cast<size_t>(std::max<int64_t>(grown_bytes_, 0)) +
-                  keyspace_.lacking.size() * kBytesPerKey + keyspace_.lacking_name_bytes +
-                  keyspace_.guessed_bytes);
+                      keyspace_.lacking.size() * kBytesPerKey + keyspace_.lacking_name_bytes +
+                      keyspace_.guessed_bytes,
+                  keyspace_.keys.size() + keyspace_.lacking.size());
   }
 
   // Returns the error, if there is one. Lua raises none in here.
