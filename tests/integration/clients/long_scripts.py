@@ -48,7 +48,7 @@ def uncached_pages():
     script = """
         local cursor, sum = '0', 0
         repeat
-          local step = redis.call('HSCAN', KEYS[1], cursor, 'COUNT', 1000000)
+          local step = redis.call('HSCAN', KEYS[1], cursor, 'COUNT', 100)
           cursor = step[1]
           for i = 2, #step[2], 2 do sum = sum + step[2][i] end
         until cursor == '0'
@@ -76,8 +76,8 @@ def questions():
     for command in ("EVAL", "EVAL_RO"):
         expect("KEYS", ask(command, "return redis.call('KEYS', 'a*')", 0), [b"a"])
     expect("own writes", ask("EVAL", "redis.call('RENAME', 'a', 'aa') return redis.call('KEYS', 'a*')", 0), [b"aa"])
-    expect("SCAN", ask("EVAL", "return redis.call('SCAN', 0, 'MATCH', 'b', 'COUNT', 1000000)", 1, "b"), [b"0", [b"b"]])
-    scan = "redis.call('SETBIT', KEYS[1], 1e6, 1) return redis.call('SCAN', 0, 'MATCH', 'p*', 'TYPE', 'string', 'COUNT', 1000000)"
+    expect("SCAN", ask("EVAL", "return redis.call('SCAN', 0, 'MATCH', 'b', 'COUNT', 1e6)", 1, "b"), [b"0", [b"b"]])
+    scan = "redis.call('SETBIT', KEYS[1], 1e6, 1) return redis.call('SCAN', 0, 'MATCH', 'p*', 'TYPE', 'string', 'COUNT', 1e6)"
     expect("a string in pages", ask("EVAL", scan, 1, "paged"), [b"0", [b"paged"]])
     expect("a wrong cursor", ask("EVAL", "return redis.pcall('SCAN', 'x')", 0), "-ERR invalid cursor")
     expect("DBSIZE", ask("EVAL", "local n = redis.call('DBSIZE') redis.call('SET', 'c', 1) return redis.call('DBSIZE') - n", 0), 1)
