@@ -198,11 +198,14 @@ uint64_t content_bytes(ValueType type, size_t size, uint64_t key_bytes, uint64_t
 }
 
 bool stays_flat(ValueType type, std::string_view flat, const TreeLimits& limits) {
+  if (flat.size() <= limits.flat_bytes) return true;
   // Redis keeps 128 fields in their order if they and their values have up to 64 bytes.
   constexpr size_t kOrderedFieldsMax = 128;
-  const bool keeps_order =
-      type == ValueType::kHash && count_elements(flat) <= 2 * kOrderedFieldsMax;
-  return flat.size() <= (keeps_order ? limits.flat_bytes * 33 / 16 : limits.flat_bytes);
+  constexpr size_t kOrderedBytesMax = 64;
+  return type == ValueType::kHash && flat.size() <= limits.flat_bytes * 33 / 16 &&
+         count_elements(flat) <= 2 * kOrderedFieldsMax &&
+         std::ranges::all_of(decode_collection(flat).value_or(Elements()),
+                             [](std::string_view text) { return text.size() <= kOrderedBytesMax; });
 }
 
 std::optional<std::string> root_of(ValueType type, std::string_view flat,

@@ -415,6 +415,14 @@ TEST_CASE("large collections: a hash keeps the order of 128 short fields") {
   CHECK(storage::is_root(database.value("h1")));
 }
 
+TEST_CASE("large collections: a hash with a long value is not stored whole for each change") {
+  Database database({});
+  database.run({"HSET", "h1", "data", std::string(10'000, 'v')});
+  database.settle();
+  database.run({"HSET", "h1", "state", "active"});
+  CHECK(database.value("h1").size() < 500);
+}
+
 TEST_CASE("large collections: insertions in the middle keep a list small") {
   Database database({.flat_bytes = 16});
   database.run({"RPUSH", "l1", "first element", "0", "last element"});
