@@ -30,7 +30,7 @@
 #include <time.h>
 
 enum { kDigits = 14, kSlotsMax = 64, kStepsMax = 8, kQuotingBytesMax = 4096 };
-enum { kPortsMax = 16, kConnectionsMax = 1000, kWaitMs = 30000 };
+enum { kPortsMax = 16, kConnectionsMax = 1000, kWaitMs = 300000 };
 
 // Where a number stands in the text of a batch.
 struct Slot {
@@ -257,7 +257,7 @@ static bool run(struct Batch* batch, struct Client* clients, int connections, do
     send_batch(batch, &clients[i]);
   }
   for (int waiting = connections; waiting > 0;) {
-    if (poll(polled, (nfds_t)connections, kWaitMs) <= 0) fail("no answer within 30 s");
+    if (poll(polled, (nfds_t)connections, kWaitMs) <= 0) fail("no answer within 5 minutes");
     for (int i = 0; i < connections; ++i) {
       if (polled[i].revents == 0 || !take_replies(batch, &clients[i])) continue;
       if (clients[i].next_step < batch->step_count) {

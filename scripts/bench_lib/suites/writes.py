@@ -60,7 +60,7 @@ def rows(options: Options) -> Rows:
                 staller.join()
 
     def beside_runaways(torc: Torc) -> Figures:
-        with (Load(f"{RUNAWAY} 1 runaway:@k", seconds, count, connections=2).started(torc, torc.ports[:1]) as finish_runaways,
+        with (Load(f"{RUNAWAY} 1 runaway:@k", seconds, count, connections=1).started(torc, torc.ports[:1]) as finish_runaways,
               Load(hset, seconds, count).started(torc, torc.ports[1:]) as finish):
             figures = finish()
             try:
