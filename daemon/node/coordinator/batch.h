@@ -118,7 +118,7 @@ class Batch {
   Task<> commit_in_turn();
   std::string intended_keys() const;
   // False: nobody can tell what the decision is.
-  Task<bool> decide(bool commits);
+  Task<bool> decide(bool commits, const std::string& keys);
   Task<> finish();
   Task<bool> resolve();
   Task<bool> resolve_passed();

@@ -58,19 +58,18 @@ std::string Batch::intended_keys() const {
 Task<> Batch::commit_at_once() {
   stage_ = Stage::kStaging;
   rounds_.call_riders();
-  const size_t keys = rows_.size();
+  const std::string keys = intended_keys();
   rows_.emplace_back(context_.links, run_.decision);
   const auto begin = [&](Row& row) {
     if (stage_ != Stage::kStaging) return;
-    if (rounds_.index_of(row) < keys) return intend(row);
+    if (&row != &rows_.back()) return intend(row);
     // Whoever decides takes a higher ballot, so this one is the first, and needs no promise. Its
     // version is just below that of the commit.
     const storage::Version version{rows_.front().ballot.hlc, {}};
-    rounds_.store_at_majority(
-        row, {.verb = Verb::kIntend},
-        storage::encode({.version = version,
-                         .value = std::string(storage::kUndecidedMark) + intended_keys(),
-                         .log = KeyLog().encode(version, false)}));
+    rounds_.store_at_majority(row, {.verb = Verb::kIntend},
+                              storage::encode({.version = version,
+                                               .value = std::string(storage::kUndecidedMark) + keys,
+                                               .log = KeyLog().encode(version, false)}));
   };
   co_await rounds_.each(begin, [this](Row& row, News news) {
     if (news == News::kFailed) return stop_staging(*row.error);
@@ -89,11 +88,11 @@ Task<> Batch::commit_at_once() {
     co_await await_company();
     const bool resolves_early = !runtime_.keeps(Rule::kDecideThenResolve);
     if (resolves_early) co_await resolve();
-    if (co_await decide(true)) co_await finish();
+    if (co_await decide(true, keys)) co_await finish();
     co_return;
   }
   // All may have been stored nevertheless, and somebody else may have found them.
-  if (runtime_.keeps(Rule::kAbortIsDecided) && !co_await decide(false)) co_return;
+  if (runtime_.keeps(Rule::kAbortIsDecided) && !co_await decide(false, keys)) co_return;
   stage_ = Stage::kIntending;
   if (!has_committed_)
     staging_error_ ? fail_alone(as_refusal(*staging_error_)) : try_again(short_pause(runtime_));
@@ -113,7 +112,8 @@ Task<> Batch::commit_in_turn() {
   constexpr size_t kListBytesMax = 32 << 20;
   static_assert(kListBytesMax < kRecordBytesMax);
   const bool has_intents = std::ranges::any_of(run_.keys, &KeyRun::is_intent);
-  if (intended_keys().size() > kListBytesMax) {
+  const std::string keys = intended_keys();
+  if (keys.size() > kListBytesMax) {
     co_return fail_alone(
         {ErrorReply::kTooBig, "the keys that the transaction would write have more than " +
                                   std::to_string(kListBytesMax >> 20) + " MiB of names"});
@@ -141,7 +141,9 @@ Task<> Batch::commit_in_turn() {
   co_await rounds_.each(validate, judge);
   if (!drop_overdue() && !commands.empty()) {
     stage_ = Stage::kDeciding;
-    if (!co_await decide(true)) co_return;
+    // It waits behind all that its rounds have left in the owners' queues.
+    extended_until_ = extended_until() + large_keys_ * kTimePerKey;
+    if (!co_await decide(true, keys)) co_return;
     stage_ = Stage::kIntending;
     if (!has_committed_) try_again();
   }
@@ -150,8 +152,7 @@ Task<> Batch::commit_in_turn() {
 
 // ---- The decision
 
-Task<bool> Batch::decide(bool commits) {
-  const std::string keys = intended_keys();
+Task<bool> Batch::decide(bool commits, const std::string& keys) {
   Rounds rounds(context_);
   rounds.rows.emplace_back(context_.links, run_.decision);
   int64_t verdict = DecideRequest::kCommitted;

@@ -6,7 +6,6 @@
 
 #include "daemon/node/coordinator/long_run.h"
 #include "daemon/node/values/steps.h"
-#include "storage/placed_keys.h"
 
 namespace torc::node {
 namespace {
@@ -251,12 +250,11 @@ Task<> Execution::read(Pages& pages, Level level, bool caches) {
     const Copy& copy = row.copies.newest(row.round.compared());
     if (!copy.is_whole()) return rounds.fetch(row, copy);
     PageSet::Page& page = pages[rounds.index_of(row)];
-    const storage::RecordView record = copy.view();
-    if (is_key(record) && storage::page_checksum(record.value) == page.id.checksum) {
-      page.bytes = std::make_shared<const std::string>(record.value);
+    page.bytes = page_in(copy.record, page.id);
+    if (page.bytes != nullptr) {
       if (caches) context_.page_cache->add(page.id, page.bytes);
-      note_progress(record.value.size());
-      fetched_bytes_ += record.value.size();
+      note_progress(page.bytes->size());
+      fetched_bytes_ += page.bytes->size();
     }
     row.copies.clear();
     rounds.close(row);
@@ -297,12 +295,9 @@ Task<> Execution::store(Pages pages, bool caches) {
 
 void Execution::add_rows(Rounds& rounds, const Pages& pages) const {
   rounds.rows.reserve(pages.size());
-  for (const PageSet::Page& page : pages) {
-    const uint32_t partition = context_.cluster.view->partition_of(page.key);
-    rounds.rows.emplace_back(
-        context_.links,
-        storage::page_key({partition, page.id.generation, page.key}, page.id.number));
-  }
+  for (const PageSet::Page& page : pages)
+    rounds.rows.emplace_back(context_.links,
+                             key_of_page(*context_.cluster.view, page.key, page.id));
 }
 
 void Execution::note_progress(size_t bytes) {

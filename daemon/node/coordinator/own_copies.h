@@ -15,6 +15,20 @@
 
 namespace torc::node {
 
+inline std::string key_of_page(const ClusterView& view, std::string_view key,
+                               const storage::PageId& id) {
+  return storage::page_key({view.partition_of(key), id.generation, std::string(key)}, id.number);
+}
+
+// Null unless the record holds that very page.
+inline std::shared_ptr<const std::string> page_in(std::string_view record,
+                                                  const storage::PageId& id) {
+  const auto found = storage::RecordView::parse(record);
+  if (!found || !is_key(*found) || storage::page_checksum(found->value) != id.checksum)
+    return nullptr;
+  return std::make_shared<const std::string>(found->value);
+}
+
 class OwnCopies {
  public:
   OwnCopies() = default;
@@ -32,13 +46,7 @@ class OwnCopies {
 
   // Null unless it is in memory.
   std::shared_ptr<const std::string> page(std::string_view key, const storage::PageId& id) const {
-    const std::string name =
-        storage::page_key({view_->partition_of(key), id.generation, std::string(key)}, id.number);
-    const std::string encoded = record(name, false).value_or("");
-    const auto found = storage::RecordView::parse(encoded);
-    if (!found || !is_key(*found) || storage::page_checksum(found->value) != id.checksum)
-      return nullptr;
-    return std::make_shared<const std::string>(found->value);
+    return page_in(record(key_of_page(*view_, key, id), false).value_or(""), id);
   }
 
  private:
