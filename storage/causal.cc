@@ -204,19 +204,4 @@ std::string with_log(std::string_view causal, UpdateLog log) {
   return value.encode();
 }
 
-CausalValue join(const CausalValue& a, const CausalValue& b) {
-  CausalValue joined{.seen = a.seen};
-  for (const Version& version : b.seen) cover(joined.seen, version);
-  for (const CausalValue::Sibling& sibling : a.siblings) {
-    if (has(b, sibling.version) || !covers(b.seen, sibling.version)) {
-      joined.siblings.push_back(sibling);
-    }
-  }
-  for (const CausalValue::Sibling& sibling : b.siblings) {
-    if (!covers(a.seen, sibling.version)) joined.siblings.push_back(sibling);
-  }
-  std::ranges::sort(joined.siblings, {}, &CausalValue::Sibling::version);
-  return joined;
-}
-
 }  // namespace torc::storage

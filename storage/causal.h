@@ -97,10 +97,6 @@ struct CausalValue {
   std::string encode() const;
 };
 
-// For formats 1 to 3, without the logs. A sibling stays if both have it, or if one has it and the
-// other has not seen it. Commutative, associative and idempotent.
-CausalValue join(const CausalValue& a, const CausalValue& b);
-
 // Both take encoded values. REQUIRES: they are well formed.
 UpdateLog log_of(std::string_view causal);
 std::string with_log(std::string_view causal, UpdateLog log);

@@ -2,18 +2,14 @@
 
 #include <algorithm>
 #include <cassert>
-#include <tuple>
 
 #include "storage/causal.h"
 #include "storage/fixed_bytes.h"
-#include "storage/key_codec.h"
 #include "storage/placed_keys.h"
-#include "storage/record.pb.h"
+#include "storage/upgrade/old_lock.h"
 
 namespace torc::storage {
 namespace {
-
-constexpr std::string_view kOldDecisionWord = "slot";
 
 // Of the record before. With kWasCausal its value stands behind its CausalValue, and that behind
 // its length (4). The log of updates is the intent's own, so that it is joined like any other.
@@ -47,24 +43,6 @@ uint8_t read_lock(FixedReader& reader, Proofs* proofs = nullptr) {
     if (proofs != nullptr && is_decision_key(proof)) proofs->emplace_back(proof);
   }
   return flags;
-}
-
-RecordView resolved_old(std::string_view key, RecordView record, std::string_view decision,
-                        std::string& bytes) {
-  const std::string_view lock = std::exchange(record.lock, {});
-  pb::OldDecision held;
-  if (!held.ParseFromArray(decision.data(), static_cast<int>(decision.size())) ||
-      held.lock() != lock || held.state() != pb::OldDecision::COMMITTED) {
-    return record;
-  }
-  const auto found = std::ranges::find(held.keys(), key, &pb::OldDecision::Key::name);
-  if (found == held.keys().end() || !found->has_written()) return record;
-  const pb::OldDecision::Written& written = found->written();
-  if (!written.has_value()) return {.version = record.version, .tombstone = true};
-  return {.version = record.version,
-          .value = bytes = written.value(),
-          .expiry_ms = written.expires_at_ms(),
-          .type = static_cast<ValueType>(written.type())};
 }
 
 }  // namespace
@@ -119,11 +97,9 @@ bool changes_nothing(const RecordView& intent) {
 
 std::string decision_key_of(const RecordView& intent) {
   assert(!intent.lock.empty());
-  if (FixedReader reader(intent.lock); !intent.old)
-    return std::string(reader.take(reader.take<uint8_t>()));
-  pb::OldLock lock;
-  std::ignore = lock.ParseFromArray(intent.lock.data(), static_cast<int>(intent.lock.size()));
-  return std::string(kReservedPrefix).append(kOldDecisionWord) + std::to_string(lock.slot());
+  if (intent.old) return old_decision_key_of(intent);
+  FixedReader reader(intent.lock);
+  return std::string(reader.take(reader.take<uint8_t>()));
 }
 
 RecordView resolved(std::string_view key, const RecordView& intent,
@@ -152,10 +128,6 @@ RecordView resolved(std::string_view key, const RecordView& intent,
   }
   after.value = intent.value.substr(0, border);
   return after;
-}
-
-bool is_old_decision_key(std::string_view key) {
-  return is_reserved(key) && key.substr(kReservedPrefix.size()).starts_with(kOldDecisionWord);
 }
 
 }  // namespace torc::storage

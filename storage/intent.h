@@ -7,8 +7,6 @@
 // A *proof* is the decision key of a transaction that has committed, and whose intent this record
 // or an earlier one has replaced before that decision was stored. A record that is no intent keeps
 // its proofs in a lock without a decision key.
-// A record of format 3 with a lock shows the old state, and its decision has the new one
-// (record.proto).
 #pragma once
 
 #include <optional>
@@ -38,8 +36,5 @@ bool changes_nothing(const RecordView& intent);
 // `bytes`. REQUIRES: the intent is whole.
 RecordView resolved(std::string_view key, const RecordView& intent,
                     std::optional<std::string_view> decision, std::string& bytes);
-
-// Whether it holds a decision of format 3, of whose value more counts than that it is there.
-bool is_old_decision_key(std::string_view key);
 
 }  // namespace torc::storage

@@ -6,6 +6,7 @@
 #include "storage/decision.h"
 #include "storage/intent.h"
 #include "storage/reconcile.h"
+#include "storage/upgrade/old_lock.h"
 
 namespace torc::storage {
 

@@ -28,10 +28,10 @@ std::string encode_outline(RecordView record) {
 // Only a comparison needs the log of writes, which is most of a tombstone.
 void add_outline(PageKeys& keys, const StoredRecord& stored, const ReadPage& request) {
   RecordView record = stored.record;
-  if (request.now_ms != 0 && !record.old) record.log = {};
-  if (request.shows_first_expiry && !record.old)
+  if (request.now_ms != 0) record.log = {};
+  if (request.shows_first_expiry)
     record.expiry_ms = first_expiry(record.expiry_ms, record.type, record.value);
-  const bool is_head = !record.old && !record.is_shed && record.causal.empty() &&
+  const bool is_head = !record.is_shed && record.causal.empty() &&
                        record.log.size() == stored.record.log.size() &&
                        record.expiry_ms == stored.record.expiry_ms;
   if (!is_head) return keys.add(stored.key.key, encode_outline(record));

@@ -5,19 +5,17 @@
 #include <utility>
 
 #include "storage/causal.h"
-#include "storage/old_record.h"
+#include "storage/upgrade/old_record.h"
 
 namespace torc::storage {
 
 bool precedes(const RecordView& a, const RecordView& b) {
+  if (a.old || b.old) {
+    if (const auto order = compare_old(a, b); order != 0) return order < 0;
+  }
   const auto order = [](const RecordView& record) {
-    // A mere log replaces nothing, but needs a record with a version to stand in.
-    const int format = !record.version        ? int{record.old.has_value()}
-                       : record.is_only_log() ? 2
-                       : record.old           ? 3
-                                              : 4;
-    return std::tuple(record.flush, format, record.old ? record.old->ballot : Version(),
-                      record.version, record.tombstone, !record.is_shed, record.value);
+    return std::tuple(record.flush, record.version, record.tombstone, !record.is_shed,
+                      record.value);
   };
   return order(a) < order(b);
 }
@@ -51,8 +49,7 @@ uint64_t newest_hlc(const RecordView& record) {
     for (const Update& update : log_of(record.causal).updates)
       newest = std::max(newest, update.dot.hlc);
   }
-  if (!record.old) return newest;
-  return std::max({newest, record.old->expiry.version.hlc, record.old->expiry.of.hlc});
+  return record.old ? std::max(newest, record.old->newest_hlc()) : newest;
 }
 
 uint64_t oldest_hlc(const RecordView& record) {
@@ -60,11 +57,8 @@ uint64_t oldest_hlc(const RecordView& record) {
   uint64_t oldest = record.is_only_log() ? UINT64_MAX : record.version.hlc;
   const CausalValue causal = *CausalValue::parse(record.causal);
   for (const Update& update : causal.log.updates) oldest = std::min(oldest, update.dot.hlc);
-  if (!record.old) return oldest;
-  for (const CausalValue::Sibling& sibling : causal.siblings) {
-    oldest = std::min(oldest, sibling.version.hlc);
-  }
-  return oldest;
+  if (!record.old || causal.siblings.empty()) return oldest;
+  return std::min(oldest, causal.siblings.front().version.hlc);
 }
 
 }  // namespace torc::storage

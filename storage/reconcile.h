@@ -15,7 +15,7 @@ namespace torc::storage {
 // greater bytes win, so that the join stays deterministic.
 bool precedes(const RecordView& a, const RecordView& b);
 
-// The winner, with both logs of updates (causal.h); see old_record.h, too. Views into the
+// The winner, with both logs of updates (causal.h); see upgrade/, too. Views into the
 // arguments' bytes, or into `siblings`, which the arguments may be views into as well.
 RecordView join(const RecordView& a, const RecordView& b, std::string& siblings);
 // The same for encoded records. kCorruption: they differ, and one is malformed.

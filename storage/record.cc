@@ -11,7 +11,7 @@
 
 #include "storage/causal.h"
 #include "storage/fixed_bytes.h"
-#include "storage/old_record.h"
+#include "storage/upgrade/old_record.h"
 
 namespace torc::storage {
 namespace {

@@ -8,8 +8,8 @@
 #include <string>
 #include <string_view>
 
-#include "storage/old_form.h"
 #include "storage/status.h"
+#include "storage/upgrade/old_form.h"
 #include "storage/version.h"
 
 namespace torc::storage {
@@ -39,6 +39,8 @@ constexpr bool is_collection(ValueType type) {
 
 // All that a weak write stores as its log.
 constexpr std::string_view kWeakLog = "w";
+// Of a tombstone that carries only a log of updates, or an old claim. It loses to every write.
+constexpr Version kNeverWritten{1, {}};
 
 // The bytes it was parsed from must outlive it.
 struct RecordView {
@@ -53,7 +55,7 @@ struct RecordView {
   ValueType type = ValueType::kString;
   // It is an intent (intent.h). Until that is resolved, it neither expires nor is garbage.
   std::string_view lock = {};
-  std::optional<OldForm> old = {};  // it was written in format 1, 2 or 3
+  std::optional<OldForm> old = {};  // it was written before format 4 (upgrade/README.md)
   uint64_t flush = 0;               // the last one of its database that its writer knew (flushes.h)
 
   // A causal key that lives.

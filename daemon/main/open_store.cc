@@ -17,7 +17,7 @@
 #include "storage/purge.h"
 #include "storage/remedy.h"
 #include "storage/rocks/data_dir.h"
-#include "storage/rocks/format_migration.h"
+#include "storage/upgrade/format_migration.h"
 
 namespace torc {
 namespace {

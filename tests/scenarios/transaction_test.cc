@@ -6,7 +6,7 @@
 
 #include "storage/decision.h"
 #include "storage/placed_keys.h"
-#include "storage/record.pb.h"
+#include "storage/upgrade/old_record.pb.h"
 #include "tests/scenarios/step_requests.h"
 #include "tests/scenarios/write_story.h"
 #include "tests/sim/append_history.h"

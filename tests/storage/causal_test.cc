@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "storage/reconcile.h"
+#include "storage/upgrade/old_record.h"
 #include "tests/storage/any_record.h"
 
 namespace torc::storage::causal_test {

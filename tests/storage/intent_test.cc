@@ -7,7 +7,8 @@
 #include "storage/garbage.h"
 #include "storage/placed_keys.h"
 #include "storage/reconcile.h"
-#include "storage/record.pb.h"
+#include "storage/upgrade/old_lock.h"
+#include "storage/upgrade/old_record.pb.h"
 
 namespace torc::storage::intent_test {
 namespace {

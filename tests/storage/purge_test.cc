@@ -9,6 +9,7 @@
 #include "storage/memory_engine.h"
 #include "storage/reconcile.h"
 #include "storage/record.h"
+#include "storage/upgrade/old_record.h"
 #include "tests/storage/counting.h"
 #include "tests/storage/purging.h"
 

@@ -15,8 +15,8 @@
 #include "storage/recovery/loose_tables.h"
 #include "storage/rocks/checkpoint_reader.h"
 #include "storage/rocks/data_dir.h"
-#include "storage/rocks/format_migration.h"
 #include "storage/salvage.h"
+#include "storage/upgrade/format_migration.h"
 
 namespace torc::ctl {
 namespace {

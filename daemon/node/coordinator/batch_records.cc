@@ -36,15 +36,8 @@ uint64_t closed_by_all(const Row& row) {
 // A copy that nobody holds. REQUIRES: `intent` is whole.
 Copy resolved_copy(std::string_view key, const Copy& intent,
                    const CoordinatorContext::Decision& decision) {
-  const storage::RecordView held = intent.view();
   std::string value;
-  std::string log;
-  storage::RecordView record = storage::resolved(key, held, decision, value);
-  if (held.old) {
-    record.log = log = KeyLog::of(held).encode(held.version, false);
-    record.old.reset();
-  }
-  Copy copy{storage::encode(record)};
+  Copy copy{storage::encode(storage::resolved(key, intent.view(), decision, value))};
   copy.bytes = copy.record.size();
   return copy;
 }

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "storage/decision.h"
-#include "storage/intent.h"
+#include "storage/upgrade/old_lock.h"
 
 namespace torc::node {
 

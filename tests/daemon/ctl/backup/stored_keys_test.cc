@@ -8,8 +8,8 @@
 #include "storage/decision.h"
 #include "storage/intent.h"
 #include "storage/placed_keys.h"
-#include "storage/record.pb.h"
 #include "storage/stored_scripts.h"
+#include "storage/upgrade/old_record.pb.h"
 
 namespace torc::ctl::stored_keys_test {
 namespace {

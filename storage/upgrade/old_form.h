@@ -2,6 +2,7 @@
 // written, since the owners may differ, and only these fields tell which of them is right.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string_view>
 
@@ -26,11 +27,8 @@ struct OldForm {
   std::string_view log = {};
   uint64_t claimed_at = 0;
 
+  uint64_t newest_hlc() const { return std::max(expiry.version.hlc, expiry.of.hlc); }
   bool operator==(const OldForm&) const = default;
 };
-
-// Of the tombstone that carried the claim of an absent key, or carries only a log of updates. It
-// loses to every write.
-constexpr Version kNeverWritten{1, {}};
 
 }  // namespace torc::storage

@@ -1,7 +1,9 @@
-#include "storage/rocks/format_migration.h"
+#include "storage/upgrade/format_migration.h"
 
 #include <rocksdb/env.h>
 
+#include <algorithm>
+#include <bit>
 #include <memory>
 #include <optional>
 #include <string>
@@ -9,18 +11,72 @@
 #include <utility>
 #include <vector>
 
+#include "storage/fixed_bytes.h"
+#include "storage/hlc.h"
 #include "storage/key_codec.h"
+#include "storage/reconcile.h"
+#include "storage/record.pb.h"
 #include "storage/rocks/checkpoint_reader.h"
 #include "storage/rocks/data_dir.h"
-#include "storage/rocks/format_1.h"
 #include "storage/rocks/rocks_engine.h"
 #include "storage/rocks/rocks_status.h"
 #include "storage/rocks/store_files.h"
+#include "storage/upgrade/old_record.h"
 
 namespace torc::storage {
 namespace {
 
 namespace fs = std::filesystem;
+
+// Values of the daemon, as the two formats name them. Both are 64 bits, little-endian.
+constexpr std::string_view kFormat1CeilingName = "hlc_ceiling";
+constexpr std::string_view kFormat2FloorName = "expiry_floor";
+// How far ahead of its HLC a daemon of format 1 stored the ceiling.
+constexpr int64_t kFormat1CeilingAheadMs = 4'000;
+
+// Format 1 ended keys by the HLC, which may be far ahead of the time. With the floor where the HLC
+// was, those keys stay expired, and the others keep what was left of their lifetimes.
+std::string floor_for_ceiling(std::string_view ceiling) {
+  const int64_t ms = Hlc::to_ms(FixedReader(ceiling).take<uint64_t>()) - kFormat1CeilingAheadMs;
+  std::string floor;
+  append_fixed(floor, std::max<int64_t>(ms, 0));
+  return floor;
+}
+
+// Nullopt if it is not the key of a record.
+std::optional<uint32_t> format_1_partition_of(std::string_view key) {
+  if (key.size() < kPartitionPrefixBytes || !key.starts_with(data_range().begin)) return {};
+  const uint32_t partition = std::byteswap(FixedReader(key.substr(1)).take<uint32_t>());
+  return partition < kPartitionsMax ? std::optional(partition) : std::nullopt;
+}
+
+// Appends what takes the place of an entry, and raises `summary` to it. In format 1 a record's key
+// has no position (key_codec.h), an expiry time is an HLC, and there is neither a summary nor a
+// floor of expiries. A record comes out with the same bytes on every replica.
+Status translate_format_1(std::string_view key, std::string_view value, std::vector<Mutation>& out,
+                          pb::StoreSummary& summary) {
+  const auto add = [&](std::string new_key, std::string new_value) {
+    out.push_back({.key = std::move(new_key), .value = std::move(new_value), .is_cold = true});
+  };
+  if (key.starts_with(meta_key({}))) {
+    add(std::string(key), std::string(value));
+    if (key == meta_key(kFormat1CeilingName) && value.size() == sizeof(uint64_t))
+      add(meta_key(kFormat2FloorName), floor_for_ceiling(value));
+    return {};
+  }
+  const std::optional<uint32_t> partition = format_1_partition_of(key);
+  if (!partition) return {StatusCode::kCorruption, "a key is not one of format 1"};
+  if (value.empty()) return {StatusCode::kCorruption, "an empty record"};
+  auto record = parse_old(value);
+  if (!record) return record.error();
+  // 0 means never, and the HLC 1 was the time of what had expired when it was written.
+  if (uint64_t& at = record->old->expiry.expires_at; at != 0)
+    at = std::max<int64_t>(Hlc::to_ms(at), 1);
+
+  add(data_key(*partition, key.substr(kPartitionPrefixBytes)), encode(*record));
+  summary.set_version_bound(std::max(summary.version_bound(), newest_hlc(*record)));
+  return {};
+}
 
 class FormatMigration {
  public:
@@ -130,7 +186,7 @@ class FormatMigration {
     const auto draft = RocksEngine::open(draft_, kMemory);
     if (!draft) return draft.error();
     const uint32_t partitions = partitions_of(old);
-    Format1Translator translator;
+    pb::StoreSummary summary;
     MigrationProgress progress;
     std::vector<Mutation> batch;
     size_t batch_bytes = 0;
@@ -144,18 +200,19 @@ class FormatMigration {
     };
     Status status;
     Status read = old.scan({}, {}, [&](std::string_view key, std::string_view value) {
-      status = translator.translate(key, value, batch);
+      status = translate_format_1(key, value, batch, summary);
       ++progress.entries;
       batch_bytes += key.size() + value.size();
       if (!status.ok() || batch_bytes < kBatchBytes) return status.ok();
-      if (const auto partition = Format1Translator::partition_of(key); partition && partitions > 0)
+      if (const auto partition = format_1_partition_of(key); partition && partitions > 0)
         progress.percent = *partition * 100 / partitions;
       status = write_batch(false);
       return status.ok();
     });
     if (!read.ok()) return read;
     if (!status.ok()) return status;
-    translator.finish(batch);
+    if (summary.version_bound() != 0)  // a store without records has none
+      batch.push_back({.key = summary_key(), .value = summary.SerializeAsString()});
     progress.percent = 100;
     return write_batch(true);
   }

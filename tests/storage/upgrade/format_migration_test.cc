@@ -1,6 +1,6 @@
 // A store of format 1 becomes one of format 2, whenever the process dies. Stores that the old
 // program itself has written are in tests/integration/formats_test.
-#include "storage/rocks/format_migration.h"
+#include "storage/upgrade/format_migration.h"
 
 #include <doctest/doctest.h>
 

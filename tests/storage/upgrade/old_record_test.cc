@@ -1,6 +1,6 @@
 // Records as the programs of formats 1 to 3 have written them. Their bytes are made by hand here,
-// so that no change of record.proto or of the encoder goes unnoticed.
-#include "storage/old_record.h"
+// so that no change of old_record.proto or of the encoder goes unnoticed.
+#include "storage/upgrade/old_record.h"
 
 #include <doctest/doctest.h>
 

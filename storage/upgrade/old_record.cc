@@ -1,13 +1,11 @@
-#include "storage/old_record.h"
-
-#include <google/protobuf/io/coded_stream.h>
+#include "storage/upgrade/old_record.h"
 
 #include <algorithm>
 #include <tuple>
 #include <utility>
 
-#include "storage/causal.h"
-#include "storage/record.pb.h"
+#include "storage/upgrade/old_record.pb.h"
+#include "storage/varint.h"
 
 namespace torc::storage {
 namespace {
@@ -64,17 +62,11 @@ std::string_view join_siblings(std::string_view a, std::string_view b, std::stri
 }  // namespace
 
 Result<RecordView> parse_old(std::string_view encoded) {
-  google::protobuf::io::CodedInputStream input(reinterpret_cast<const uint8_t*>(encoded.data()),
-                                               static_cast<int>(encoded.size()));
-  uint32_t length = 0;
-  if (!input.ReadVarint32(&length) || length > kOldHeaderBytesMax)
-    return malformed_old("bad header length");
-  encoded.remove_prefix(static_cast<size_t>(input.CurrentPosition()));
-  if (length > encoded.size()) return malformed_old("the header is cut off");
+  const auto piece = take_piece(encoded);
+  if (!piece || piece->size() > kOldHeaderBytesMax) return malformed_old("bad header length");
   pb::RecordHeader header;
-  if (!header.ParseFromArray(encoded.data(), static_cast<int>(length)))
+  if (!header.ParseFromArray(piece->data(), static_cast<int>(piece->size())))
     return malformed_old("the header is not a RecordHeader");
-  encoded.remove_prefix(length);
   if (header.type() > std::to_underlying(ValueType::kSortedSet))
     return malformed_old("no known type");
   const size_t before_lock = size_t{header.causal_bytes()} + header.log_bytes();
@@ -125,13 +117,22 @@ std::string encode_old(const RecordView& record) {
   header.set_is_shed(record.is_shed);
   header.set_type(std::to_underlying(record.type));
   header.set_lock_bytes(static_cast<uint32_t>(record.lock.size()));
-  using Coded = google::protobuf::io::CodedOutputStream;
-  const auto header_bytes = static_cast<uint32_t>(header.ByteSizeLong());
-  std::string out(Coded::VarintSize32(header_bytes) + header_bytes, '\0');
-  static_cast<void>(header.SerializeWithCachedSizesToArray(
-      Coded::WriteVarint32ToArray(header_bytes, reinterpret_cast<uint8_t*>(out.data()))));
+  std::string out;
+  append_piece(out, header.SerializeAsString());
   out.append(record.causal).append(log).append(record.lock).append(record.value);
   return out;
+}
+
+std::strong_ordering compare_old(const RecordView& a, const RecordView& b) {
+  const auto order = [](const RecordView& record) {
+    // A mere log replaces nothing, but needs a record with a version to stand in.
+    const int format = !record.version        ? int{record.old.has_value()}
+                       : record.is_only_log() ? 2
+                       : record.old           ? 3
+                                              : 4;
+    return std::tuple(record.flush, format, record.old ? record.old->ballot : Version());
+  };
+  return order(a) <=> order(b);
 }
 
 RecordView join_old(RecordView winner, const RecordView& loser, std::string& siblings) {
@@ -148,6 +149,23 @@ RecordView join_old(RecordView winner, const RecordView& loser, std::string& sib
   apply_register(winner);
   winner.causal = join_siblings(winner.causal, loser.causal, siblings);
   return winner;
+}
+
+CausalValue join(const CausalValue& a, const CausalValue& b) {
+  constexpr auto kVersion = &CausalValue::Sibling::version;
+  CausalValue joined{.seen = a.seen};
+  for (const Version& version : b.seen) cover(joined.seen, version);
+  for (const CausalValue::Sibling& sibling : a.siblings) {
+    if (!covers(b.seen, sibling.version) ||
+        std::ranges::binary_search(b.siblings, sibling.version, {}, kVersion)) {
+      joined.siblings.push_back(sibling);
+    }
+  }
+  for (const CausalValue::Sibling& sibling : b.siblings) {
+    if (!covers(a.seen, sibling.version)) joined.siblings.push_back(sibling);
+  }
+  std::ranges::sort(joined.siblings, {}, kVersion);
+  return joined;
 }
 
 }  // namespace torc::storage
