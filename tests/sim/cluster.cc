@@ -4,7 +4,7 @@
 #include <cassert>
 
 #include "daemon/node/epochs/durable_state.h"
-#include "daemon/node/operators/commit_operation.h"
+#include "daemon/node/operators/change_desk.h"
 #include "storage/key_codec.h"
 
 namespace torc::sim {
@@ -245,8 +245,7 @@ node::RequestId Cluster::submit(size_t i, node::Request request, ReplySink sink,
       kAnswerMargin + more_time +
       std::chrono::milliseconds(blocking != nullptr ? blocking->timeout_ms : 0) +
       (node::is_one_of<node::KeysRequest>(request) ? std::chrono::minutes(1) : Duration(0)) +
-      (is_commit ? node::CommitOperation::kSearchMax + node::StatusOperation::kTimeout
-                 : Duration(0));
+      (is_commit ? node::ChangeDesk::kSearchMax + node::StatusDesk::kPollTimeout : Duration(0));
   pending_.emplace(id, Pending{i, limit, std::move(sink)});
   watch(id, now());
   // From an event of its own, so that the answer cannot come before this returns.

@@ -1,27 +1,8 @@
 #include "daemon/node/base/await.h"
 
-#include <memory>
-#include <optional>
 #include <utility>
 
 namespace torc::node {
-namespace {
-
-template <typename T>
-Task<T> await_callback(Scheduler& scheduler, std::function<void(std::function<void(T&)>)> ask) {
-  Signal has_come(scheduler);
-  const auto answer = std::make_shared<std::optional<T>>();
-  ask([&has_come, awaited = std::weak_ptr(answer)](T& value) {
-    const auto place = awaited.lock();
-    if (place == nullptr) return;  // the task is gone, and its signal with it
-    *place = std::move(value);
-    has_come.raise();
-  });
-  if (!*answer) co_await has_come;
-  co_return std::move(**answer);
-}
-
-}  // namespace
 
 Task<> wait_until(Runtime& runtime, Instant time) {
   Timer timer(runtime);
@@ -33,12 +14,12 @@ Task<> wait_for(Runtime& runtime, Duration time) {
 }
 
 Task<storage::StorageResult> result_of(Runtime& runtime, StorageOp op) {
-  co_return co_await await_callback<storage::StorageResult>(
-      runtime.scheduler, [&](auto then) { runtime.submit(std::move(op), std::move(then)); });
+  co_return *co_await answer_of<storage::StorageResult>(
+      runtime, [&](auto then) { runtime.submit(std::move(op), std::move(then)); });
 }
 
 Task<Reply> reply_of(Runtime& runtime, std::function<void(InnerRequests::Then)> ask) {
-  return await_callback<Reply>(runtime.scheduler, std::move(ask));
+  co_return *co_await answer_of<Reply>(runtime, std::move(ask));
 }
 
 Task<> Timer::wait(Instant until) {

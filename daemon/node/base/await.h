@@ -6,6 +6,9 @@
 #include <cstddef>
 #include <functional>
 #include <list>
+#include <memory>
+#include <optional>
+#include <utility>
 
 #include "daemon/node/base/runtime.h"
 #include "daemon/node/base/task.h"
@@ -40,6 +43,22 @@ class Timer final : private Part {
   Deadlines::Handle handle_ = 0;
   Instant at_ = kNever;
 };
+
+// `ask` sees to it that its argument is called at most once. Nullopt: not before `until`.
+template <typename T>
+Task<std::optional<T>> answer_of(Runtime& runtime, std::function<void(std::function<void(T&)>)> ask,
+                                 Instant until = kNever) {
+  Timer timer(runtime);
+  const auto answer = std::make_shared<std::optional<T>>();
+  ask([&timer, awaited = std::weak_ptr(answer)](T& value) {
+    const auto place = awaited.lock();
+    if (place == nullptr) return;  // the task is gone, and its timer with it
+    *place = std::move(value);
+    timer.wake();
+  });
+  if (!*answer) co_await timer.wait(until);
+  co_return std::move(*answer);
+}
 
 // Owns tasks that run beside each other, until they end. Declare it after all that they refer to.
 class TaskGroup {

@@ -1,6 +1,5 @@
 #include "daemon/node/operators/backup_desk.h"
 
-#include <cassert>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -9,11 +8,18 @@
 namespace torc::node {
 namespace {
 
-enum BackupCookie : uint8_t { kNobodyWaits, kDrained, kCreationStep, kFirstRequest };
-
 // The tool knows these two.
 constexpr const char* kOtherBackupWords = "another backup is being made";
 constexpr const char* kLapsedWords = "its hold on the writes has lapsed";
+
+storage::WriteMeta empty_write() {
+  return {{}, {"backup"}};
+}
+
+// Writes keep their order, so this ends after all that were submitted before.
+Task<> drain_writes(Runtime& runtime) {
+  co_await result_of(runtime, empty_write());
+}
 
 }  // namespace
 
@@ -22,25 +28,32 @@ using storage::BackupStep;
 
 void BackupDesk::on_request(RequestId id, BackupRequest request) {
   if (request.hold_ms) return hold(id, request);
-  if (request.step.kind == BackupStep::kCreate) return create(id, std::move(request));
-  if (running_.size() == kRunningMax)
+  if (request.step.kind == BackupStep::kCreate) {
+    if (!creation_.empty() || (hold_ && hold_->id != request.id))
+      return refuse(id, kOtherBackupWords);
+    return creation_.start(create(id, std::move(request)));
+  }
+  if (steps_.size() == kRunningMax)
     return refuse(id, "too many requests about backups are running");
-  if (request.step.kind == BackupStep::kPrepare && obstacle() != nullptr)
-    return refuse(id, obstacle());
-  const uint64_t cookie = kFirstRequest + requests_++;
-  running_.emplace(cookie, Running{id, request.step.kind == BackupStep::kPrepare});
-  runtime_.submit(*this, cookie, std::move(request.step));
+  steps_.start(run(id, std::move(request.step)));
+}
+
+Task<> BackupDesk::run(RequestId id, BackupStep step) {
+  const bool flushes = step.kind == BackupStep::kPrepare;
+  if (flushes && obstacle() != nullptr) co_return refuse(id, obstacle());
+  const storage::StorageResult result = co_await result_of(runtime_, std::move(step));
+  // A flush begins a new log, which lacks what a start needs until any write (logged_keys.h).
+  if (flushes) runtime_.submit(empty_write());
+  answer(id, result);
 }
 
 void BackupDesk::hold(RequestId id, const BackupRequest& request) {
   if (request.hold_ms == 0U) {
     if (hold_ && hold_->id == request.id) release();
-  } else if (hold_ || creation_) {
+  } else if (hold_ || !creation_.empty()) {
     return refuse(id, kOtherBackupWords);
   } else {
-    // Writes keep their order, so this one completes after all that were submitted before.
-    ++drains_;
-    write_nothing(kDrained);
+    drains_.start(drain_writes(runtime_));
     runtime_.hold_writes();
     const Instant end = runtime_.now.at + std::chrono::milliseconds(request.hold_ms.value_or(0));
     hold_ = {.id = request.id, .timer = runtime_.deadlines.set(end, *this, 0)};
@@ -55,62 +68,38 @@ void BackupDesk::release() {
   runtime_.release_writes();
 }
 
-void BackupDesk::create(RequestId id, BackupRequest request) {
-  if (creation_ || (hold_ && hold_->id != request.id)) return refuse(id, kOtherBackupWords);
-  if (request.id != 0 && !hold_) return refuse(id, kLapsedWords);
+Task<> BackupDesk::create(RequestId id, BackupRequest request) {
+  if (request.id != 0 && !hold_) co_return refuse(id, kLapsedWords);
   if (obstacle() != nullptr) {
     release();
-    return refuse(id, obstacle());
+    co_return refuse(id, obstacle());
   }
+  BackupStep& step = request.step;
   const std::string name =
-      ordered_json(request.step.name).dump(-1, ' ', false, ordered_json::error_handler_t::replace);
+      ordered_json(step.name).dump(-1, ' ', false, ordered_json::error_handler_t::replace);
   // With the cluster, the epoch and the ring, a restore knows which parts are enough.
-  request.step.about = "{\"backup\":" + name + ",\"backup_id\":\"" + std::to_string(request.id) +
-                       "\",\"expiry_lead_ms\":" + std::to_string(time_.expiry_lead_ms()) +
-                       ",\"knows_time\":" + (time_.is_sure() ? "1," : "0,") +
-                       ring_.text().substr(1);
-  creation_ = {.id = id, .step = std::move(request.step), .needs_hold = request.id != 0};
-  if (drains_ == 0) enter(Creation::kDrafting, BackupStep::kDraft);
-}
+  step.about = "{\"backup\":" + name + ",\"backup_id\":\"" + std::to_string(request.id) +
+               "\",\"expiry_lead_ms\":" + std::to_string(time_.expiry_lead_ms()) +
+               ",\"knows_time\":" + (time_.is_sure() ? "1," : "0,") + ring_.text().substr(1);
+  co_await drains_.join();
 
-void BackupDesk::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
-  if (cookie == kNobodyWaits) return;
-  if (cookie == kCreationStep) return advance(result);
-  if (cookie == kDrained) {
-    if (--drains_ == 0 && creation_) enter(Creation::kDrafting, BackupStep::kDraft);
-    return;
+  step.kind = BackupStep::kDraft;
+  storage::StorageResult result = co_await result_of(runtime_, step);
+  step.about.clear();  // the draft has it, and a ring is large
+  const bool has_lapsed = request.id != 0 && !hold_;
+  release();
+  runtime_.submit(empty_write());          // as after any flush
+  if (result.status.ok() && has_lapsed) {  // the draft may have later writes
+    step.kind = BackupStep::kDiscard;
+    co_await result_of(runtime_, step);
+    co_return refuse(id, kLapsedWords);
   }
-  // A flush begins a new log, which lacks what a start needs until any write (logged_keys.h).
-  const auto [id, has_flushed] = running_.extract(cookie).mapped();
-  if (has_flushed) write_nothing(kNobodyWaits);
+
+  // It is read back a piece at a time, so that scans go on.
+  step.kind = BackupStep::kCheck;
+  while (result.status.ok() && std::get<storage::BackupList>(result.value).is_draft)
+    result = co_await result_of(runtime_, step);
   answer(id, result);
-}
-
-void BackupDesk::advance(const storage::StorageResult& result) {
-  assert(creation_);
-  const RequestId id = creation_->id;
-  if (creation_->stage == Creation::kDrafting) {
-    const bool has_lapsed = creation_->needs_hold && !hold_;
-    release();
-    write_nothing(kNobodyWaits);  // as after any flush
-    if (result.status.ok() && has_lapsed) return enter(Creation::kDiscarding, BackupStep::kDiscard);
-  }
-  if (creation_->stage == Creation::kDiscarding) {
-    refuse(id, kLapsedWords);
-  } else if (result.status.ok() && std::get<storage::BackupList>(result.value).is_draft) {
-    return enter(Creation::kChecking, BackupStep::kCheck);
-  } else {
-    answer(id, result);
-  }
-  creation_.reset();
-}
-
-void BackupDesk::enter(Creation::Stage stage, BackupStep::Kind kind) {
-  assert(creation_);
-  creation_->stage = stage;
-  creation_->step.kind = kind;
-  runtime_.submit(*this, kCreationStep, creation_->step);
-  creation_->step.about.clear();  // the draft has it, and a ring is large
 }
 
 const char* BackupDesk::obstacle() const {
@@ -118,10 +107,6 @@ const char* BackupDesk::obstacle() const {
   if (cluster_.view->unsettled_count() > 0)
     return "data is moving between members (torc migration); back up when it has moved";
   return disk_.is_doubtful ? kDoubtWords : nullptr;
-}
-
-void BackupDesk::write_nothing(uint64_t cookie) {
-  runtime_.submit(*this, cookie, storage::WriteMeta{{}, {"backup"}});
 }
 
 void BackupDesk::refuse(RequestId id, std::string why) {

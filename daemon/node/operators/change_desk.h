@@ -1,26 +1,33 @@
-// ChangeDesk: handles operators' requests to plan, commit and abort changes of the topology, each
-// as a small operation, and gives other members the plans made here. Committed changes go to the
-// EpochProposer, which decides about epochs. Driven by its Node.
+// ChangeDesk: handles operators' requests to plan, commit and abort changes of the topology, and
+// gives other members the plans made here. Committed changes go to the EpochProposer, which decides
+// about epochs. A commit is answered within kSearchMax, StatusDesk::kPollTimeout and
+// kProposalPatience. Driven by its Node.
 #pragma once
 
 #include <cstdint>
+#include <expected>
+#include <functional>
 #include <map>
+#include <memory>
 #include <string>
 
+#include "daemon/node/base/await.h"
 #include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/runtime.h"
 #include "daemon/node/base/time_state.h"
-#include "daemon/node/operators/commit_operation.h"
-#include "daemon/node/operators/plan_operation.h"
+#include "daemon/node/epochs/proposal.h"
 #include "daemon/node/operators/plan_shelf.h"
 #include "daemon/node/operators/status_desk.h"
 
 namespace torc::node {
 
-class ChangeDesk final : public Part {
+class ChangeDesk {
  public:
   static constexpr size_t kOperationsMax = 64;                       // of each kind
   static constexpr Duration kPlanTimeMax = std::chrono::seconds(4);  // to ask members and store it
+  // For the member that has made a plan.
+  static constexpr Duration kAskAgain = std::chrono::milliseconds(400);
+  static constexpr Duration kSearchMax = std::chrono::seconds(2);
 
   // Each call of `propose` is answered later by one on_outcome() with the same id.
   ChangeDesk(Runtime& runtime, const ClusterState& cluster, const TimeState& time,
@@ -42,32 +49,46 @@ class ChangeDesk final : public Part {
   void on_question(const pb::Envelope& message);
   void on_answer(const pb::Envelope& message);
   void on_outcome(const ProposalOutcome& outcome);
-  void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
-  void on_deadline(uint64_t cookie) override;
 
-  size_t running() const { return plans_.size() + commits_.size(); }
+  size_t running() const { return plans_.size() + commits_.size() + proposed_.size(); }
 
  private:
-  // Reserved cookies; all others are ids of operations.
-  static constexpr uint64_t kLoad = 0;
-  static constexpr uint64_t kTidy = 1;
+  struct Search {
+    NodeId maker;
+    std::function<void(pb::PlanAnswer&)> then;
+  };
+  // A change whose client waits for the outcome.
+  struct Proposed {
+    RequestId client = 0;
+    std::string words{};
+    std::string plan{};                            // its id, if it has one
+    std::shared_ptr<const ClusterView> aborted{};  // of an abort: the view before it
+  };
 
-  uint64_t next_operation();
-  // Null when it cannot begin, which the client is told.
-  CommitOperation* begin_commit(RequestId id, const std::string& plan);
-  void settle(std::map<uint64_t, CommitOperation>::iterator at);
-  // Answers with an error if there is no room, or if the stored plans are not loaded yet.
+  // Else the client has its error: there is no room, or the stored plans are not loaded yet.
   bool may_begin(RequestId id, size_t running);
+  // Likewise, or another change is being agreed on.
+  bool may_commit(RequestId id);
+  Task<> plan(RequestId id, ChangeSteps steps);
+  Task<> commit(RequestId id, std::string plan_id);
+  // Here, or at the member that has made it.
+  Task<std::expected<pb::Plan, ErrorReply>> find_plan(std::string plan_id);
+  void propose(Proposal proposal, Proposed proposed);
+  std::string decided_json(const Proposed& proposed, uint64_t epoch) const;
+  void fail(RequestId id, ErrorReply::Code code, std::string words);
 
   Runtime& runtime_;
   const ClusterState& cluster_;
   const TimeState& time_;
   StatusDesk& status_;
   const Propose propose_;
-  PlanShelf shelf_{runtime_, cluster_, time_, *this};
-  std::map<uint64_t, PlanOperation> plans_;  // by operation id
-  std::map<uint64_t, CommitOperation> commits_;
+  PlanShelf shelf_{runtime_, cluster_, time_};
+  std::map<uint64_t, Search> searches_;    // by operation
+  std::map<uint64_t, Proposed> proposed_;  // likewise
   uint64_t last_operation_ = 0;
+  size_t checking_ = 0;  // commits that ask the members for their clocks
+  TaskGroup plans_{runtime_};
+  TaskGroup commits_{runtime_};  // until they are proposed
 };
 
 }  // namespace torc::node

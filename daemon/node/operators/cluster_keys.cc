@@ -56,7 +56,7 @@ void tell_counts(const ClusterView& view, NodeId member, const storage::CountKey
   told.set_counted(counted.bytes());
 }
 
-bool has_enough_counts(const ClusterView& view, const StatusOperation::Replies& replies) {
+bool has_enough_counts(const ClusterView& view, const StatusReplies& replies) {
   const auto has_told = [&](NodeId owner) {
     const auto reply = replies.find(owner);
     return reply != replies.end() && reply->second.has_counts();
@@ -68,8 +68,7 @@ bool has_enough_counts(const ClusterView& view, const StatusOperation::Replies& 
   return true;
 }
 
-std::optional<KeyTally> cluster_keys(const ClusterView& view,
-                                     const StatusOperation::Replies& replies) {
+std::optional<KeyTally> cluster_keys(const ClusterView& view, const StatusReplies& replies) {
   const auto owned = view.owned_counts();
   std::vector<std::vector<KeyTally>> by_partition(view.partitions());
   KeyTally in_copies;

@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "daemon/node/base/cluster_view.h"
-#include "daemon/node/operators/status_operation.h"
+#include "daemon/node/operators/status_replies.h"
 #include "storage/key_tally.h"
 #include "storage/request.h"
 
@@ -16,11 +16,11 @@ void tell_counts(const ClusterView& view, NodeId member, const storage::CountKey
                  pb::StatusReply& reply);
 
 // Whether half the owners of every partition have told their counts.
-bool has_enough_counts(const ClusterView& view, const StatusOperation::Replies& replies);
+bool has_enough_counts(const ClusterView& view, const StatusReplies& replies);
 
 // Of the owners that have counted a partition, the median counts, so one that is behind does not.
 // Other partitions count as the average of the members' estimates. Nullopt: no owner has counted.
 std::optional<storage::KeyTally> cluster_keys(const ClusterView& view,
-                                              const StatusOperation::Replies& replies);
+                                              const StatusReplies& replies);
 
 }  // namespace torc::node

@@ -46,7 +46,7 @@ struct Copies {
 };
 
 // What a partition holds on average.
-double mean_bytes(const ClusterView& view, const StatusOperation::Replies& replies) {
+double mean_bytes(const ClusterView& view, const StatusReplies& replies) {
   double bytes = 0;
   double partitions = 0;
   for (const auto& [id, owned] : view.owned_counts()) {
@@ -85,7 +85,7 @@ std::vector<std::string> owners_of(const placement::RingSnapshot& ring) {
 
 }  // namespace
 
-ordered_json transition_json(const ClusterState& cluster, const StatusOperation::Replies& replies) {
+ordered_json transition_json(const ClusterState& cluster, const StatusReplies& replies) {
   const ClusterView& view = *cluster.view;
   if (view.transition_id() == 0) return {};
   const bool is_paused = view.topology().body().parameters().migration_paused();
@@ -152,7 +152,7 @@ ordered_json transition_json(const ClusterState& cluster, const StatusOperation:
   return json;
 }
 
-std::string migration_json(const ClusterState& cluster, const StatusOperation::Replies& replies) {
+std::string migration_json(const ClusterState& cluster, const StatusReplies& replies) {
   const ClusterView& view = *cluster.view;
   const ordered_json json = {
       {"transition", transition_json(cluster, replies)},

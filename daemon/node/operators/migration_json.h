@@ -7,17 +7,16 @@
 #include <string>
 
 #include "daemon/node/base/cluster_state.h"
-#include "daemon/node/operators/status_operation.h"
+#include "daemon/node/operators/status_replies.h"
 
 namespace torc::node {
 
 // {epoch, from_members, to_members, copied, total, bytes_done, bytes_total, rate, paused, eta_s,
 // waits_for, members: [..]}: copies of partitions, bytes and bytes/s. Null when nothing moves.
 // REQUIRES for both: the view is set.
-nlohmann::ordered_json transition_json(const ClusterState& cluster,
-                                       const StatusOperation::Replies& replies);
+nlohmann::ordered_json transition_json(const ClusterState& cluster, const StatusReplies& replies);
 
 // {transition, rate_max, paused}: the above and the throttle.
-std::string migration_json(const ClusterState& cluster, const StatusOperation::Replies& replies);
+std::string migration_json(const ClusterState& cluster, const StatusReplies& replies);
 
 }  // namespace torc::node

@@ -15,8 +15,9 @@ std::string_view maker_of(std::string_view plan_id) {
   return plan_id[dash] == '-' ? plan_id.substr(0, dash) : std::string_view();
 }
 
-void PlanShelf::start(uint64_t cookie) {
-  runtime_.submit(owner_, cookie, storage::ReadMeta{{std::string(kName)}});
+void PlanShelf::start() {
+  runtime_.submit(storage::ReadMeta{{std::string(kName)}},
+                  [this](const storage::StorageResult& result) { on_loaded(result); });
 }
 
 void PlanShelf::on_loaded(const storage::StorageResult& result) {
@@ -32,7 +33,7 @@ void PlanShelf::on_loaded(const storage::StorageResult& result) {
   runtime_.conditions.raise(Symptom::kPlansDamaged);
 }
 
-std::string PlanShelf::add(const pb::ChangeSteps& steps, uint64_t pin, uint64_t cookie) {
+std::string PlanShelf::add(const pb::ChangeSteps& steps, uint64_t pin, Runtime::Stored then) {
   while (plans_.plans_size() >= kPlansMax) plans_.mutable_plans()->DeleteSubrange(0, 1);
   std::string id;
   do {
@@ -44,7 +45,7 @@ std::string PlanShelf::add(const pb::ChangeSteps& steps, uint64_t pin, uint64_t 
   if (time_.is_sure()) plan.set_made_ms(time_.best_time_ms());
   *plan.mutable_steps() = steps;
   plan.set_pin(pin);
-  store(cookie);
+  store(std::move(then));
   return id;
 }
 
@@ -55,16 +56,16 @@ const pb::Plan* PlanShelf::find(const std::string& id) const {
   return is_old && time_.is_sure() ? nullptr : &*at;  // its own clock may be days ahead
 }
 
-void PlanShelf::remove(const std::string& id, uint64_t cookie) {
+void PlanShelf::remove(const std::string& id) {
   const auto at = std::ranges::find(plans_.plans(), id, &pb::Plan::id);
   if (at == plans_.plans().end()) return;
   plans_.mutable_plans()->erase(at);
-  store(cookie);
+  store({});  // if that fails, the plan expires
 }
 
-void PlanShelf::store(uint64_t cookie) {
-  runtime_.submit(owner_, cookie,
-                  storage::WriteMeta{{{std::string(kName), plans_.SerializeAsString()}}});
+void PlanShelf::store(Runtime::Stored then) {
+  runtime_.submit(storage::WriteMeta{{{std::string(kName), plans_.SerializeAsString()}}},
+                  std::move(then));
 }
 
 }  // namespace torc::node

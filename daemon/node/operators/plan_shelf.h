@@ -20,28 +20,26 @@ class PlanShelf {
   static constexpr int kPlansMax = 16;
   static constexpr int64_t kPlanAgeMsMax = int64_t{24} * 3600 * 1000;
 
-  // `owner` gets the completions of storage requests, with the cookies of the calls.
-  PlanShelf(Runtime& runtime, const ClusterState& cluster, const TimeState& time, Part& owner)
-      : runtime_(runtime), cluster_(cluster), time_(time), owner_(owner) {}
+  PlanShelf(Runtime& runtime, const ClusterState& cluster, const TimeState& time)
+      : runtime_(runtime), cluster_(cluster), time_(time) {}
 
-  // Loads the plans stored before a restart; the result goes to on_loaded().
-  void start(uint64_t cookie);
-  void on_loaded(const storage::StorageResult& result);
+  // Loads the plans stored before a restart.
+  void start();
   bool loaded() const { return loaded_; }
 
-  // The new plan is durable when the storage request with `cookie` has completed. REQUIRES: loaded.
-  std::string add(const pb::ChangeSteps& steps, uint64_t pin, uint64_t cookie);
+  // The new plan is durable when `then` is called. REQUIRES: loaded.
+  std::string add(const pb::ChangeSteps& steps, uint64_t pin, Runtime::Stored then);
   // Null if there is no plan with this id, or it has expired. Valid until the next call.
   const pb::Plan* find(const std::string& id) const;
-  void remove(const std::string& id, uint64_t cookie);
+  void remove(const std::string& id);
 
  private:
-  void store(uint64_t cookie);
+  void on_loaded(const storage::StorageResult& result);
+  void store(Runtime::Stored then);
 
   Runtime& runtime_;
   const ClusterState& cluster_;
   const TimeState& time_;
-  Part& owner_;
   bool loaded_ = false;
   pb::Plans plans_;
 };

@@ -18,7 +18,7 @@ void StatusDesk::start() {
   // Start at random, so that a reply to a request from before a restart matches no operation.
   last_operation_ = runtime_.env.random() | 1;
   disk_.awaits_damage_report = true;
-  on_deadline(kGaugeTimer);
+  on_deadline(0);
   counter_.start();
 }
 
@@ -28,41 +28,36 @@ bool StatusDesk::has_room_for(RequestId id) {
   return false;
 }
 
-void StatusDesk::report(Kind kind, RequestId id) {
-  if (has_room_for(id)) line_up(kind, {.id = id});
-}
-
 void StatusDesk::on_size(RequestId id, Database database) {
-  if (has_room_for(id)) line_up(kSize, {.id = id, .database = database});
+  report(kSize, {.id = id, .database = database});
 }
 
 void StatusDesk::count_keys(bool is_glance, KeysSink sink) {
   if (running() >= kOperationsMax) return sink(std::nullopt);
-  line_up(is_glance ? kGlance : kSize, {.sink = std::move(sink)});
+  report(is_glance ? kGlance : kSize, {.sink = std::move(sink)});
 }
 
-void StatusDesk::line_up(Kind kind, Client client) {
+void StatusDesk::report(Kind kind, Client client) {
+  if (!has_room_for(client.id)) return;
   lines_[kind].waiting.push_back(std::move(client));
-  ++sharing_;
-  begin_report(kind);
+  ++running_;
+  if (lines_[kind].running < kReportsAtOnce) reports_.start(work_off(kind));
 }
 
-void StatusDesk::begin_report(Kind kind) {
+Task<> StatusDesk::work_off(Kind kind) {
   Line& line = lines_[kind];
-  if (line.running == kReportsAtOnce || line.waiting.empty()) return;
   ++line.running;
-  --sharing_;
-  begin_operation(kind,
-                  [this, kind, clients = std::exchange(line.waiting, {})](const auto& replies) {
-                    end_report(kind, clients, replies);
-                    sharing_ -= clients.size() - 1;
-                    --lines_[kind].running;
-                    begin_report(kind);
-                  });
+  while (!line.waiting.empty()) {
+    const std::vector<Client> clients = std::exchange(line.waiting, {});
+    const StatusReplies replies = co_await poll(kind);
+    end_report(kind, clients, replies);
+    running_ -= clients.size();
+  }
+  --line.running;
 }
 
 void StatusDesk::end_report(Kind kind, const std::vector<Client>& clients,
-                            const StatusOperation::Replies& replies) {
+                            const StatusReplies& replies) {
   std::optional<storage::KeyTally> tally;
   const Reply without_tally = [&]() -> Reply {
     if (kind == kStatus)
@@ -91,24 +86,48 @@ void StatusDesk::on_autopilot(RequestId id) {
       id, TextReply{json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace)});
 }
 
-bool StatusDesk::ask_cluster(RequestId id, StatusOperation::Sink&& sink) {
-  if (!has_room_for(id)) return false;
-  begin_operation(kOther, std::move(sink));
-  return true;
+Task<std::optional<StatusReplies>> StatusDesk::ask_cluster(RequestId id) {
+  if (!has_room_for(id)) co_return std::nullopt;
+  ++running_;
+  StatusReplies replies = co_await poll(kOther);
+  --running_;
+  co_return replies;
 }
 
-void StatusDesk::begin_operation(Kind kind, StatusOperation::Sink&& sink) {
-  do {
-    ++last_operation_;
-  } while (last_operation_ == kGaugeTimer);
-  const auto [at, is_new] = operations_.try_emplace(last_operation_, runtime_, cluster_, *this,
-                                                    last_operation_, std::move(sink));
-  const bool needs_only_counts = kind == kSize || kind == kGlance;
-  pb::StatusRequest request;
-  if (needs_only_counts || kind == kStatus)
-    request.set_count_ms(static_cast<uint32_t>((kind == kSize ? kCountTime : kGlanceTime).count()));
-  at->second.start(request, needs_only_counts);
-  take_question({.peer = {}, .operation = last_operation_}, request);
+Task<StatusReplies> StatusDesk::poll(Kind kind) {
+  const uint64_t operation = ++last_operation_;
+  auto& [timer, replies] = polls_.try_emplace(operation, runtime_).first->second;
+  bool lacks_counts = kind == kSize || kind == kGlance;
+  const auto count_time = kind == kSize ? kCountTime : kGlanceTime;
+  pb::Envelope message;
+  pb::StatusRequest& request = *message.mutable_status();
+  request.set_operation(operation);
+  if (lacks_counts || kind == kStatus)
+    request.set_count_ms(static_cast<uint32_t>(count_time.count()));
+  size_t asked = 1;  // with this daemon
+  for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
+    using enum membership::Liveness;
+    const NodeId id{member.id()};
+    const membership::Liveness liveness = cluster_.liveness_of(id);
+    if (id == cluster_.self || liveness == kDead || liveness == kLeft) continue;
+    ++asked;
+    runtime_.send(cluster_.address_of(id), Channel::kStream, message);
+  }
+  take_question({.peer = {}, .operation = operation}, request);
+
+  const Instant began = runtime_.now.at;
+  Instant until = began + kPollTimeout + (lacks_counts ? count_time : Duration(0));
+  while (replies.size() < asked && runtime_.now.at < until) {
+    if (lacks_counts && !replies.empty() && has_enough_counts(*cluster_.view, replies)) {
+      lacks_counts = false;
+      until = std::min(until, runtime_.now.at + (runtime_.now.at - began) + kGrace);
+    }
+    co_await timer.wait(until);
+  }
+  std::erase_if(waiting_,
+                [&](const Question& one) { return !one.peer && one.operation == operation; });
+  if (replies.size() < asked && disk_.is_disk_stuck()) answer({{{}, operation}});
+  co_return std::move(polls_.extract(operation).mapped().replies);
 }
 
 void StatusDesk::on_question(const pb::Envelope& message) {
@@ -121,7 +140,7 @@ void StatusDesk::on_question(const pb::Envelope& message) {
 
 void StatusDesk::take_question(Question question, const pb::StatusRequest& request) {
   auto go_on = [this, question = std::move(question)](const KeyCounter::Counts& counts) {
-    if (!question.peer && !operations_.contains(question.operation)) return;
+    if (!question.peer && !polls_.contains(question.operation)) return;
     waiting_.push_back(question);
     waiting_.back().counts = counts;
     ask_disk();
@@ -133,9 +152,14 @@ void StatusDesk::take_question(Question question, const pb::StatusRequest& reque
 }
 
 void StatusDesk::on_reply(const pb::Envelope& message) {
-  const auto at = operations_.find(message.status_reply().operation());
-  if (at == operations_.end()) return;
-  if (at->second.on_reply({message.from()}, message.status_reply())) operations_.erase(at);
+  take_reply({message.from()}, message.status_reply());
+}
+
+void StatusDesk::take_reply(NodeId from, const pb::StatusReply& reply) {
+  const auto at = polls_.find(reply.operation());
+  if (at == polls_.end() || cluster_.named_in_topology(from) == nullptr) return;
+  at->second.replies.insert_or_assign(from, reply);
+  at->second.timer.wake();
 }
 
 void StatusDesk::answer(const std::vector<Question>& questions) {
@@ -149,11 +173,8 @@ void StatusDesk::answer(const std::vector<Question>& questions) {
       pb::Envelope message;
       *message.mutable_status_reply() = reply;
       runtime_.send(question.peer, Channel::kStream, message);
-      continue;
-    }
-    const auto own = operations_.find(question.operation);
-    if (own != operations_.end() && own->second.on_reply(cluster_.self, reply)) {
-      operations_.erase(own);
+    } else {
+      take_reply(cluster_.self, reply);
     }
   }
 }
@@ -178,7 +199,7 @@ void StatusDesk::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& re
     runtime_.metrics.uncompressed_bytes = usage.uncompressed_bytes;
     answer(asked);
   } else {
-    // The operations answer at their deadlines, without this daemon's figures.
+    // The polls end at their deadlines, without this daemon's figures.
     runtime_.env.log(LogLevel::kError, "usage cannot be read: " + result.status.message());
   }
   if (!waiting_.empty()) ask_disk();
@@ -211,18 +232,9 @@ pb::StatusReply StatusDesk::own_reply() {
   return reply;
 }
 
-void StatusDesk::on_deadline(uint64_t cookie) {
-  if (cookie == kGaugeTimer) {
-    runtime_.deadlines.set(runtime_.now.at + kGaugeInterval, *this, kGaugeTimer);
-    return ask_disk();
-  }
-  std::erase_if(waiting_,
-                [cookie](const Question& one) { return !one.peer && one.operation == cookie; });
-  if (disk_.is_disk_stuck()) answer({{{}, cookie}});
-  const auto at = operations_.find(cookie);
-  if (at == operations_.end()) return;
-  at->second.on_deadline();
-  operations_.erase(at);
+void StatusDesk::on_deadline(uint64_t /*cookie*/) {
+  runtime_.deadlines.set(runtime_.now.at + kGaugeInterval, *this, 0);
+  ask_disk();
 }
 
 }  // namespace torc::node

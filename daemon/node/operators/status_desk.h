@@ -1,6 +1,6 @@
-// StatusDesk: reports how much this daemon stores, to peers and to its own status operations, and
-// updates the gauges of NodeMetrics. Requests that arrive while storage is being asked share the
-// next query. Driven by its Node.
+// StatusDesk: reports how much this daemon stores, to peers and to its own polls of all members,
+// and updates the gauges of NodeMetrics. Requests that arrive while storage is being asked share
+// the next query. Driven by its Node.
 #pragma once
 
 #include <array>
@@ -12,19 +12,23 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/node/base/await.h"
 #include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/disk_state.h"
 #include "daemon/node/base/health_state.h"
 #include "daemon/node/base/runtime.h"
 #include "daemon/node/base/time_state.h"
 #include "daemon/node/operators/key_counter.h"
-#include "daemon/node/operators/status_operation.h"
+#include "daemon/node/operators/status_replies.h"
 
 namespace torc::node {
 
 class StatusDesk final : public Part {
  public:
   static constexpr Duration kGaugeInterval = std::chrono::seconds(1);
+  static constexpr Duration kPollTimeout = std::chrono::milliseconds(500);
+  // With enough counts of keys, a poll waits for the rest as long as it has so far, and this.
+  static constexpr Duration kGrace = std::chrono::milliseconds(50);
   // A report takes time for each partition, and all that wait for a late member end together. So
   // many of one kind are made at once; further requests share the next one.
   static constexpr size_t kReportsAtOnce = 2;
@@ -53,31 +57,29 @@ class StatusDesk final : public Part {
   // Called once, when this daemon has become a member.
   void start();
   // REQUIRES for the rest: started.
-  void on_status(RequestId id) { report(kStatus, id); }        // the JSON of `torc status --json`
-  void on_size(RequestId id, Database database = 0);           // its keys in the whole cluster
-  void on_migration(RequestId id) { report(kMigration, id); }  // of moving data, as JSON
+  void on_status(RequestId id) { report(kStatus, {.id = id}); }  // the JSON of `torc status --json`
+  void on_size(RequestId id, Database database = 0);             // its keys in the whole cluster
+  void on_migration(RequestId id) { report(kMigration, {.id = id}); }  // of moving data, as JSON
   void on_autopilot(RequestId id);
   // The keys of the whole cluster, for INFO. `sink` is called once; at once if too many requests
   // are running.
   void count_keys(bool is_glance, KeysSink sink);
-  // Asks all members on behalf of another part; `sink` gets the replies once, later. If too many
-  // requests are running, answers the client with an error and returns false.
-  bool ask_cluster(RequestId id, StatusOperation::Sink&& sink);
+  // Asks all members on behalf of another part. Nullopt: too many requests are running, which the
+  // client has been told.
+  Task<std::optional<StatusReplies>> ask_cluster(RequestId id);
   void on_question(const pb::Envelope& message);
   void on_reply(const pb::Envelope& message);
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
   void on_deadline(uint64_t cookie) override;
 
-  size_t running() const { return operations_.size() + sharing_; }
+  size_t running() const { return running_; }
   // What cannot be read here, in words; empty when nothing is known.
   const std::string& damage() const { return damage_; }
   // Whether the first was found since the last call.
   bool take_new_damage() { return std::exchange(is_damage_new_, false); }
 
  private:
-  static constexpr uint64_t kGaugeTimer = 0;  // other cookies are operation ids
-
-  // A request of a peer or of an operation of this daemon.
+  // A request of a peer or of a poll of this daemon.
   struct Question {
     Address peer;  // default: this daemon
     uint64_t operation = 0;
@@ -94,15 +96,20 @@ class StatusDesk final : public Part {
     size_t running = 0;
     std::vector<Client> waiting{};
   };
+  struct Poll {
+    explicit Poll(Runtime& runtime) : timer(runtime) {}
+    Timer timer;
+    StatusReplies replies;
+  };
 
   // Else the client has its error.
   bool has_room_for(RequestId id);
-  void report(Kind kind, RequestId id);
-  void line_up(Kind kind, Client client);
-  void begin_report(Kind kind);
-  void end_report(Kind kind, const std::vector<Client>& clients,
-                  const StatusOperation::Replies& replies);
-  void begin_operation(Kind kind, StatusOperation::Sink&& sink);
+  void report(Kind kind, Client client);
+  Task<> work_off(Kind kind);
+  void end_report(Kind kind, const std::vector<Client>& clients, const StatusReplies& replies);
+  // Asks every member that may live, until all have answered or the time is over.
+  Task<StatusReplies> poll(Kind kind);
+  void take_reply(NodeId from, const pb::StatusReply& reply);
   void take_question(Question question, const pb::StatusRequest& request);
   void ask_disk();
   void answer(const std::vector<Question>& questions);
@@ -115,15 +122,16 @@ class StatusDesk final : public Part {
   DiskState& disk_;
   KeyCounter& counter_;
   const std::function<void(pb::StatusReply&)> describe_moves_;
-  std::map<uint64_t, StatusOperation> operations_;
+  std::map<uint64_t, Poll> polls_;  // by operation
   std::array<Line, kKinds> lines_;
-  size_t sharing_ = 0;  // requests without an operation of their own
+  size_t running_ = 0;  // requests
   uint64_t last_operation_ = 0;
   std::vector<Question> asked_;    // answered by the running query
   std::vector<Question> waiting_;  // answered by the next query
   bool disk_is_asked_ = false;
   std::string damage_;  // the sentence of its symptom
   bool is_damage_new_ = false;
+  TaskGroup reports_{runtime_};
 };
 
 }  // namespace torc::node

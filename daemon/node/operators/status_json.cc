@@ -79,7 +79,7 @@ std::string own_fault(const ClusterState& cluster, const TimeState& time, const 
 // Names the members that count as running without an answer: gossip takes seconds to suspect them.
 std::string service_words(const ClusterState& cluster, const TimeState& time,
                           const HealthState& health, const DiskState& disk,
-                          const Availability& service, const StatusOperation::Replies& replies) {
+                          const Availability& service, const StatusReplies& replies) {
   if (health.is_stray()) return kStrayService;
   std::vector<std::string> silent;
   for (const pb::TopologyMember& member : cluster.view->topology().body().members()) {
@@ -98,7 +98,7 @@ std::string service_words(const ClusterState& cluster, const TimeState& time,
 // `runs` as for `service`.
 void add_cluster_conditions(ConditionList& list, const ClusterView& view,
                             const Availability& service, const std::function<bool(NodeId)>& runs,
-                            const StatusOperation::Replies& replies) {
+                            const StatusReplies& replies) {
   const ConditionBits bits = service.conditions(view);
   for (const Condition condition : {Condition::kKeysUnavailable, Condition::kCopiesMissing}) {
     if (!bits.test(std::to_underlying(condition))) continue;
@@ -145,7 +145,7 @@ void add_cluster_conditions(ConditionList& list, const ClusterView& view,
 
 std::string status_json(const Runtime& runtime, const ClusterState& cluster, const TimeState& time,
                         const HealthState& health, const DiskState& disk,
-                        const StatusOperation::Replies& replies) {
+                        const StatusReplies& replies) {
   const ClusterView& view = *cluster.view;
   const pb::TopologyBody& body = view.topology().body();
   const auto owned = view.owned_counts();

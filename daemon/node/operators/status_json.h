@@ -9,13 +9,13 @@
 #include "daemon/node/base/health_state.h"
 #include "daemon/node/base/runtime.h"
 #include "daemon/node/base/time_state.h"
-#include "daemon/node/operators/status_operation.h"
+#include "daemon/node/operators/status_replies.h"
 
 namespace torc::node {
 
 // REQUIRES: the view is set.
 std::string status_json(const Runtime& runtime, const ClusterState& cluster, const TimeState& time,
                         const HealthState& health, const DiskState& disk,
-                        const StatusOperation::Replies& replies);
+                        const StatusReplies& replies);
 
 }  // namespace torc::node

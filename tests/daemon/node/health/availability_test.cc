@@ -140,7 +140,7 @@ TEST_CASE("availability: a dead newcomer is among the reasons why the cluster is
 TEST_CASE("availability: the status counts what each member says that it refuses") {
   MovesBench bench(joined(*founded(), {2, 3}), 1);
   bench.set_liveness(id_of(3), pb::DEAD);
-  StatusOperation::Replies replies;
+  StatusReplies replies;
   replies[id_of(1)];
   replies[id_of(2)].set_unreadable(set_of(*bench.context.cluster.view, {9}).bytes());
   json status =
@@ -186,7 +186,7 @@ TEST_CASE("availability: a member raises an alarm while others lack what it cann
 
 TEST_CASE("availability: keys with a lifetime need a majority that agrees on the time") {
   MovesBench bench(joined(*founded(), {2, 3}), 1);
-  StatusOperation::Replies replies;
+  StatusReplies replies;
   for (const int member : {1, 2, 3}) replies[id_of(member)].set_is_time_ahead(false);
   const auto status = [&] {
     return json::parse(status_json(bench.context.runtime, bench.context.cluster, bench.context.time,
@@ -206,7 +206,7 @@ TEST_CASE("availability: keys with a lifetime need a majority that agrees on the
 
 TEST_CASE("availability: the status fails while a clock makes requests through this daemon fail") {
   MovesBench bench(joined(*founded(), {2, 3}), 1);
-  StatusOperation::Replies replies;
+  StatusReplies replies;
   for (const int member : {1, 2, 3}) replies[id_of(member)];
   const auto status = [&] {
     return json::parse(status_json(bench.context.runtime, bench.context.cluster, bench.context.time,

@@ -69,6 +69,10 @@ struct DeskBench : Bench {
     return last_json()["plan"].get<std::string>();
   }
   void commit(std::string plan) { desk.on_commit(++last_request, {std::move(plan)}); }
+  void hear(const pb::Envelope& answer) {
+    desk.on_answer(answer);
+    context.runtime.scheduler.run();
+  }
 
   void wait(Duration time) {
     advance(time, [this] { run_disk(); });
@@ -236,9 +240,9 @@ TEST_CASE("change desk: a plan made elsewhere is asked of its maker, again and a
 
   pb::Envelope forged = answer;
   forged.set_from(id_of(3).value);
-  bench.desk.on_answer(forged);
+  bench.hear(forged);
   CHECK(bench.proposals.empty());
-  bench.desk.on_answer(answer);
+  bench.hear(answer);
   REQUIRE(bench.proposals.size() == 1);
   CHECK(bench.proposals[0].plan == 42);
   CHECK(bench.proposals[0].change.steps.replication == 2);
@@ -255,7 +259,7 @@ TEST_CASE("change desk: a maker that is silent, unknown or has forgotten the pla
   pb::Envelope answer = Bench::message(3);
   answer.mutable_plan_answer()->set_operation(
       bench.env.sent.back().message.plan_question().operation());
-  bench.desk.on_answer(answer);
+  bench.hear(answer);
   CHECK(bench.last_error().starts_with("n3 has no plan 'n3-0000abcd': it has been committed"));
 
   for (const char* stranger : {"n7-0000abcd", "nonsense", "", "-0000abcd"}) {

@@ -20,7 +20,7 @@ struct Replies {
   }
 
   std::shared_ptr<const ClusterView> view = joined(*founded(), {2, 3});
-  StatusOperation::Replies replies;
+  StatusReplies replies;
 };
 
 TEST_CASE_FIXTURE(Replies, "cluster keys: an owner that is behind is outvoted") {

@@ -23,7 +23,7 @@ struct Moving : Bench {
   pb::StatusReply& newcomer() { return replies[id_of(4)]; }
   json told() const { return json::parse(migration_json(context.cluster, replies)); }
 
-  StatusOperation::Replies replies;
+  StatusReplies replies;
 };
 
 TEST_CASE("migration: nothing moves") {

@@ -54,6 +54,7 @@ struct StatusBench : Bench {
     reply.set_keys(keys);
     reply.set_bytes(10 * keys);
     desk.on_reply(message);
+    context.runtime.scheduler.run();
   }
   void wait(Duration by) { advance(by); }
   json status() { return json::parse(std::get<TextReply>(env.answers.at(5)).text); }
@@ -153,7 +154,7 @@ TEST_CASE(
 
   bench.desk.on_status(5);
   bench.answer_disk({});
-  bench.wait(StatusOperation::kTimeout);
+  bench.wait(StatusDesk::kPollTimeout);
   const json status = bench.status();
   CHECK(status["members"][0]["rtt_ms"].is_null());  // of itself
   CHECK(status["members"][0]["local_health"] == 0);
@@ -174,7 +175,7 @@ TEST_CASE(
   bench.answer_disk({});
   bench.reply(2, operation, 1);
   CHECK(bench.env.answers.empty());
-  bench.wait(StatusOperation::kTimeout);
+  bench.wait(StatusDesk::kPollTimeout);
 
   const json status = bench.status();
   CHECK(status["settled"] == false);
@@ -257,9 +258,9 @@ TEST_CASE("status: a crowd shares one report, which begins after all of it has a
   StatusBench bench;
   bench.greet(2);
   for (RequestId id = 1; id <= 900; ++id) bench.desk.on_status(id);
-  bench.wait(StatusOperation::kTimeout);
+  bench.wait(StatusDesk::kPollTimeout);
   CHECK(bench.env.answers.size() == StatusDesk::kReportsAtOnce);
-  bench.wait(StatusOperation::kTimeout);
+  bench.wait(StatusDesk::kPollTimeout);
   CHECK(bench.env.answers.size() == 900);
   CHECK(bench.env.sent.size() == StatusDesk::kReportsAtOnce + 1);
   CHECK(bench.desk.running() == 0);
@@ -284,7 +285,7 @@ TEST_CASE("status: a disk that fails shows this daemon as silent") {
   bench.refuse();  // the count
   bench.refuse();
   CHECK(bench.env.answers.empty());
-  bench.wait(StatusOperation::kTimeout);
+  bench.wait(StatusDesk::kPollTimeout);
   CHECK(bench.status()["members"][0]["keys"].is_null());
 }
 
@@ -317,7 +318,7 @@ TEST_CASE("status: what cannot be served is said, with the reason, and how much 
     bench.env.answers.clear();
     bench.desk.on_status(5);
     bench.answer_disk({});
-    bench.wait(StatusOperation::kTimeout);
+    bench.wait(StatusDesk::kPollTimeout);
     return bench.status();
   };
   json status = ask();  // nobody else was heard
@@ -364,6 +365,7 @@ TEST_CASE("status: the same alarm of several members is told once") {
   for (const char* alarm : {"smoke", "fire; run"})
     message.mutable_status_reply()->add_alarms(alarm);
   bench.desk.on_reply(message);
+  bench.context.runtime.scheduler.run();
   bench.answer_disk({});
   CHECK(bench.status()["alarms"] == json::array({"n1, n2: smoke", "n2: fire; run"}));
 }

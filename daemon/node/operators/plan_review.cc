@@ -1,4 +1,4 @@
-#include "daemon/node/operators/plan_operation.h"
+#include "daemon/node/operators/plan_review.h"
 
 #include <algorithm>
 #include <optional>
@@ -35,7 +35,7 @@ bool moves_without_source(const ClusterView& next, const std::function<bool(Node
 }
 
 // Empty if all members that have answered can read all their data.
-std::string unsound_disks(const ClusterState& cluster, const StatusOperation::Replies& replies) {
+std::string unsound_disks(const ClusterState& cluster, const StatusReplies& replies) {
   std::vector<std::string> names;
   for (const auto& [id, reply] : replies) {
     if (PartitionSet(reply.unreadable(), cluster.view->partitions()).empty()) continue;
@@ -47,8 +47,7 @@ std::string unsound_disks(const ClusterState& cluster, const StatusOperation::Re
 }
 
 // The cluster's time, if this daemon or another member is sure of it.
-std::optional<int64_t> sure_time_ms(const TimeState& time,
-                                    const StatusOperation::Replies& replies) {
+std::optional<int64_t> sure_time_ms(const TimeState& time, const StatusReplies& replies) {
   if (time.is_sure()) return time.cluster_ms();
   for (const auto& [id, reply] : replies) {
     if (reply.has_cluster_ms()) return reply.cluster_ms();
@@ -66,7 +65,7 @@ bool is_clock_wrong(const pb::StatusReply& reply, std::optional<int64_t> time_ms
 }  // namespace
 
 std::string clock_objection(const ClusterState& cluster, const TimeState& time,
-                            const ChangeSteps& steps, const StatusOperation::Replies& replies) {
+                            const ChangeSteps& steps, const StatusReplies& replies) {
   const bool changes_voters = steps.takes_members_out() || !steps.racks.empty();
   if (!changes_voters || (steps.force && !time.is_sure())) return {};
   std::vector<std::string> names;
@@ -106,84 +105,60 @@ std::string clock_objection(const ClusterState& cluster, const TimeState& time,
               : "");
 }
 
-bool PlanOperation::start(const StatusOperation::Replies& replies, uint64_t cookie) {
+std::expected<ChangePlan, ErrorReply> review_plan(const ClusterState& cluster,
+                                                  const TimeState& time, const ChangeSteps& steps,
+                                                  const StatusReplies& replies) {
   BytesHeld held;
   for (const auto& [id, reply] : replies) held.emplace(id, reply.uncompressed_bytes());
-  EpochChange change;
-  change.steps = steps_;
-  const ClusterView& view = *cluster_.view;
-  const auto runs = [this](NodeId id) { return cluster_.is_live(id); };
-  auto plan = plan_change(view, change, held, runs);
-  std::string objection = liveness_objection(cluster_, change);
-  if (!plan) {
+  const EpochChange change{.steps = steps};
+  const ClusterView& view = *cluster.view;
+  const auto runs = [&](NodeId id) { return cluster.is_live(id); };
+  auto made = plan_change(view, change, held, runs);
+  std::string objection = liveness_objection(cluster, change);
+  if (!made) {
     const bool is_busy = view.transition_id() != 0 && !may_interrupt(change);
     // Force may be needed after all, once every lost member is named. Other advice would lead to a
     // plan with the same objection.
     const bool is_premature =
-        !objection.empty() && (steps_.force ? is_force_needless(view, steps_) : !is_busy);
-    runtime_.env.answer(client_, ErrorReply{is_busy ? ErrorReply::kBusy : ErrorReply::kError,
-                                            is_premature ? objection : plan.error()});
-    return true;
+        !objection.empty() && (steps.force ? is_force_needless(view, steps) : !is_busy);
+    return std::unexpected(ErrorReply{is_busy ? ErrorReply::kBusy : ErrorReply::kError,
+                                      is_premature ? objection : made.error()});
   }
-  plan_ = *std::move(plan);
-  if (plan_.objection.empty()) plan_.objection = std::move(objection);
-  if (plan_.objection.empty()) plan_.objection = clock_objection(cluster_, time_, steps_, replies);
+  ChangePlan plan = *std::move(made);
+  if (plan.objection.empty()) plan.objection = std::move(objection);
+  if (plan.objection.empty()) plan.objection = clock_objection(cluster, time, steps, replies);
   // Nobody is in a hurry to have fewer copies; for one that leaves, these two are only warnings.
-  if (steps_.replication && plan_.objection.empty())
-    plan_.objection = service_lost(view, *plan_.next, runs);
-  if (has_fewer_copies() && plan_.objection.empty())
-    plan_.objection = unsound_disks(cluster_, replies);
-  add_warnings(replies);
-  if (!plan_.objection.empty()) {
-    runtime_.env.answer(client_, TextReply{plan_json(plan_, "")});
-    return true;
-  }
-  id_ = shelf_.add(steps_.to_message(), plan_.pin, cookie);
-  return false;
-}
+  if (steps.replication && plan.objection.empty())
+    plan.objection = service_lost(view, *plan.next, runs);
+  const bool has_fewer_copies =
+      steps.replication && plan.after.replication < plan.before.replication;
+  if (has_fewer_copies && plan.objection.empty()) plan.objection = unsound_disks(cluster, replies);
 
-bool PlanOperation::has_fewer_copies() const {
-  return steps_.replication && plan_.after.replication < plan_.before.replication;
-}
-
-void PlanOperation::add_warnings(const StatusOperation::Replies& replies) {
-  const ClusterView& view = *cluster_.view;
-  const auto runs = [this](NodeId id) { return cluster_.is_live(id); };
-  const auto warn = [this](const std::string& words) {
-    if (!words.empty()) plan_.warning += (plan_.warning.empty() ? "" : "; ") + words;
+  const auto warn = [&](const std::string& words) {
+    if (!words.empty()) plan.warning += (plan.warning.empty() ? "" : "; ") + words;
   };
-  if (!steps_.replication) warn(service_lost(view, *plan_.next, runs));
-  const bool may_be_stuck = !steps_.removes.empty() && !steps_.force;
+  if (!steps.replication) warn(service_lost(view, *plan.next, runs));
+  const bool may_be_stuck = !steps.removes.empty() && !steps.force;
   if (const uint32_t stuck = may_be_stuck ? availability_of(view, runs).unavailable : 0) {
     warn("the data of " + std::to_string(stuck) +
          " partitions cannot move until more of their owners run; if these are lost for good, use "
          "--force");
   }
-  warn(receivers_down(*plan_.next, runs));
-  if (moves_without_source(*plan_.next, runs)) {
+  warn(receivers_down(*plan.next, runs));
+  if (moves_without_source(*plan.next, runs)) {
     warn(
         "no owner of some partitions runs: if these had just moved, this change can delete their "
         "last copy, so first copy the directories of their former owners for torc salvage");
   }
-  if (plan_.moved > 0 && view.topology().body().parameters().migration_paused())
+  if (plan.moved > 0 && view.topology().body().parameters().migration_paused())
     warn("moving is paused: no data moves until `torc migration --resume`");
-  if (plan_.moved > 0 && !has_fewer_copies()) warn(unsound_disks(cluster_, replies));
-  if (steps_.takes_members_out() && !time_.is_sure()) {
+  if (plan.moved > 0 && !has_fewer_copies) warn(unsound_disks(cluster, replies));
+  if (steps.takes_members_out() && !time.is_sure()) {
     warn(
         "no majority has confirmed the time, and keys will expire by the clocks of those that "
         "stay: check them first");
   }
-}
-
-void PlanOperation::on_stored(const Status& status) {
-  if (status.ok()) return runtime_.env.answer(client_, TextReply{plan_json(plan_, id_)});
-  runtime_.env.answer(
-      client_, ErrorReply{ErrorReply::kError, "the plan cannot be stored: " + status.message()});
-}
-
-void PlanOperation::on_deadline() {
-  runtime_.env.answer(client_, ErrorReply{ErrorReply::kTimeout,
-                                          "the disk is slow, and the plan is not yet stored"});
+  return plan;
 }
 
 }  // namespace torc::node
