@@ -19,8 +19,12 @@ std::string DurableState::encode_identity(NodeId id, uint64_t cluster_id, const 
   return identity.SerializeAsString();
 }
 
-void DurableState::fail(const std::string& why, bool is_damaged) {
-  is_damaged ? runtime_.stop_damaged(why) : runtime_.env.stop(ExitCode::kFailed, why);
+bool DurableState::is_ok(const Status& status) {
+  if (status.ok()) return true;
+  const std::string why = explain(status).message();
+  status.code() == StatusCode::kCorruption ? runtime_.stop_damaged(why)
+                                           : runtime_.env.stop(ExitCode::kFailed, why);
+  return false;
 }
 
 std::vector<std::string> DurableState::names() {
@@ -38,7 +42,7 @@ std::vector<std::string> DurableState::names() {
 }
 
 void DurableState::start() {
-  runtime_.submit(*this, 0, storage::ReadMeta{names()});
+  runtime_.submit(storage::ReadMeta{names()}, [this](const auto& result) { on_read(result); });
 }
 
 Status DurableState::explain(const Status& error) {
@@ -49,26 +53,16 @@ Status DurableState::explain(const Status& error) {
 
 NodeId DurableState::renew_id() {
   for (id_ = {}; !id_;) id_.value = runtime_.env.random();
+  // If this fails, the first topology stores the identity.
   runtime_.submit(
-      *this, kRenewed,
       storage::WriteMeta{{{std::string(kIdentityName), encode_identity(id_, 0, name_)}}});
   return id_;
 }
 
-void DurableState::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
-  if (cookie == kRenewed) return;  // if it failed, the first topology stores the identity
-  if (!result.status.ok()) {
-    return fail(explain(result.status).message(), result.status.code() == StatusCode::kCorruption);
-  }
-  const auto* stored = std::get_if<storage::ReadMetaResult>(&result.value);
-  if (stored == nullptr) {  // the result of the write below
-    ready_ = true;
-    return;
-  }
-
-  if (std::string wrong = take(*stored); !wrong.empty()) {
-    return fail("the data directory is damaged: " + wrong, true);
-  }
+void DurableState::on_read(const storage::StorageResult& result) {
+  if (!is_ok(result.status)) return;
+  const std::string wrong = take(std::get<storage::ReadMetaResult>(result.value));
+  if (!wrong.empty()) return runtime_.stop_damaged("the data directory is damaged: " + wrong);
   if (!id_) {
     while (!id_) id_.value = runtime_.env.random();
     name_ = runtime_.config.name;
@@ -79,9 +73,9 @@ void DurableState::on_storage_done(uint64_t cookie, storage::StorageResult& resu
   }
   ++restarts_;
   runtime_.submit(
-      *this, 0,
       storage::WriteMeta{{{std::string(kIdentityName), encode_identity(id_, cluster_id_, name_)},
-                          {std::string(kRestartsName), encode_counter(restarts_)}}});
+                          {std::string(kRestartsName), encode_counter(restarts_)}}},
+      [this](const auto& stored) { ready_ = is_ok(stored.status); });
 }
 
 std::string DurableState::take(const storage::ReadMetaResult& stored) {

@@ -16,7 +16,7 @@
 
 namespace torc::node {
 
-class DurableState final : public Part {
+class DurableState {
  public:
   static constexpr std::string_view kIdentityName = "identity";
   static constexpr std::string_view kRestartsName = "restarts";    // a durable_counter
@@ -40,7 +40,6 @@ class DurableState final : public Part {
   bool take_ready() { return std::exchange(ready_, false); }
   // REQUIRES: this daemon has never been told of an epoch that names it.
   NodeId renew_id();
-  void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
 
   // REQUIRES for the rest: take_ready() was true.
   NodeId id() const { return id_; }
@@ -63,9 +62,9 @@ class DurableState final : public Part {
   const std::optional<pb::TopologyRecord>& topology() const { return topology_; }
 
  private:
-  static constexpr uint64_t kRenewed = 1;  // a cookie
-
-  void fail(const std::string& why, bool is_damaged);
+  // Else the daemon stops.
+  bool is_ok(const Status& status);
+  void on_read(const storage::StorageResult& result);
   // Returns what is wrong with the directory, or nothing.
   std::string take(const storage::ReadMetaResult& stored);
 

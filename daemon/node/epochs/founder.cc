@@ -20,20 +20,23 @@ bool is_founder(const pb::TopologyRecord& record, NodeId id) {
 }  // namespace
 
 void Founder::start() {
-  if (joiner_.may_found()) runtime_.submit(*this, 0, storage::ReadMeta{{std::string(kName)}});
+  if (!joiner_.may_found()) return;
+  runtime_.submit(storage::ReadMeta{{std::string(kName)}},
+                  [this](const auto& result) { on_read(result); });
 }
 
 bool Founder::is_running() const {
   return acceptor_ && joiner_.may_found() && cluster_.view == nullptr && !keeper_.is_storing();
 }
 
-void Founder::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
-  if (!result.status.ok()) {
-    return runtime_.env.stop(ExitCode::kFailed,
-                             "cannot found a cluster: " + result.status.message());
-  }
-  if (auto answer = storing_.extract(cookie))
-    return send(answer.mapped().to, std::move(answer.mapped().founding));
+bool Founder::is_ok(const Status& status) {
+  if (!status.ok())
+    runtime_.env.stop(ExitCode::kFailed, "cannot found a cluster: " + status.message());
+  return status.ok();
+}
+
+void Founder::on_read(const storage::StorageResult& result) {
+  if (!is_ok(result.status)) return;
   const auto& stored = std::get<storage::ReadMetaResult>(result.value).values.front();
   acceptor_ = stored ? membership::Acceptor::decode(*stored) : membership::Acceptor(1);
   if (!acceptor_) return runtime_.stop_damaged("the vote on the first epoch does not parse");
@@ -219,9 +222,10 @@ void Founder::on_question(const Address& from, const pb::Founding& question) {
     acceptor_->accepted().to(*vote.mutable_accepted());
     *vote.mutable_record() = acceptor_->record();
   }
-  storing_.emplace(++last_cookie_, Answer{from, std::move(answer)});
-  runtime_.submit(*this, last_cookie_,
-                  storage::WriteMeta{{{std::string(kName), acceptor_->encode()}}});
+  runtime_.submit(storage::WriteMeta{{{std::string(kName), acceptor_->encode()}}},
+                  [this, from, answer](const auto& result) {
+                    if (is_ok(result.status)) send(from, answer);
+                  });
 }
 
 void Founder::ask(const Address& to, const pb::Agreement& request) {

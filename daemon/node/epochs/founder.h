@@ -42,7 +42,6 @@ class Founder final : public Part {
   void on_message(const pb::Envelope& message);
   // The addresses that each of NodeConfig::join_names has now.
   void on_seed_names(std::vector<std::vector<Address>> addresses);
-  void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
   void on_deadline(uint64_t cookie) override;
 
  private:
@@ -58,11 +57,10 @@ class Founder final : public Part {
     membership::Ballot accepted{};  // the highest under which one of them has accepted the record
     Instant until;
   };
-  struct Answer {
-    Address to;
-    pb::Founding founding;
-  };
 
+  // Else the daemon stops.
+  bool is_ok(const Status& status);
+  void on_read(const storage::StorageResult& result);
   bool is_running() const;
   std::set<Address> seeds() const;
   // Those that have answered, each once, this daemon first; only those with a weight.
@@ -83,9 +81,7 @@ class Founder final : public Part {
   TopologyKeeper& keeper_;
   const Joiner& joiner_;
   std::optional<membership::Acceptor> acceptor_;  // once it is read
-  std::map<uint64_t, Answer> storing_;            // by cookie, from 1
-  uint64_t last_cookie_ = 0;
-  std::vector<std::vector<Address>> named_;  // as on_seed_names() was told last
+  std::vector<std::vector<Address>> named_;       // as on_seed_names() was told last
   std::set<Address> ever_named_;
   std::map<Address, Instant> callers_;  // with their last question
   std::map<Address, Answerer> answerers_;

@@ -45,7 +45,7 @@ void GossipLink::on_view_changed(const ClusterView* before, uint64_t restarts) {
   gossip_->set_topology(view->epoch(), view->digest());
   for (const pb::TopologyMember& named : view->topology().body().members()) {
     const NodeId id{named.id()};
-    if (id == cluster_.self || !is_named(view, id) || is_named(before, id)) continue;
+    if (id == cluster_.self || is_named(before, id)) continue;
     MemberInfo member;
     member.id = id;
     member.name = named.name();

@@ -48,12 +48,10 @@ void Joiner::store_seeds() {
   for (const std::string& given : given_in(runtime_.config)) book.add_given(given);
   for (const Address& seed : seeds_) book.add_seeds(seed.to_bytes());
   seeds_kept_ = seeds_.size();
-  runtime_.submit(
-      *this, 0, storage::WriteMeta{{{std::string(AddressBook::kName), book.SerializeAsString()}}});
-}
-
-void Joiner::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
-  if (!result.status.ok()) seeds_kept_ = 0;
+  runtime_.submit(storage::WriteMeta{{{std::string(AddressBook::kName), book.SerializeAsString()}}},
+                  [this](const auto& result) {
+                    if (!result.status.ok()) seeds_kept_ = 0;
+                  });
 }
 
 void Joiner::ask() {

@@ -40,7 +40,6 @@ class Joiner final : public Part {
   // One more address to ask.
   void learn(const Address& member);
   void on_deadline(uint64_t cookie) override;
-  void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
   // It has --bootstrap-expect, and no member of a cluster has answered so far.
   bool may_found() const { return runtime_.config.bootstrap_expect > 0 && cluster_id_ == 0; }
   // This daemon has become a member.

@@ -79,7 +79,8 @@ void AddressBook::note_move() {
 }
 
 void AddressBook::store() {
-  runtime_.submit(*this, 0, storage::WriteMeta{{{std::string(kName), book_.SerializeAsString()}}});
+  runtime_.submit(storage::WriteMeta{{{std::string(kName), book_.SerializeAsString()}}},
+                  [this](const auto& result) { has_failed_ = !result.status.ok(); });
 }
 
 void AddressBook::drop_seeds(const std::map<NodeId, Address>& before) {
@@ -97,10 +98,6 @@ void AddressBook::drop_seeds(const std::map<NodeId, Address>& before) {
 void AddressBook::restore_seeds() {
   config_.join.insert(config_.join.end(), config_.left.begin(), config_.left.end());
   config_.left.clear();
-}
-
-void AddressBook::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
-  has_failed_ = !result.status.ok();
 }
 
 void AddressBook::on_deadline(uint64_t cookie) {

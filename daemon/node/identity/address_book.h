@@ -36,7 +36,6 @@ class AddressBook final : public Part {
   // the topology. REQUIRES: the view is set.
   void start(const std::string& stored);
   void on_deadline(uint64_t cookie) override;
-  void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
 
  private:
   enum Timer : uint64_t { kNote, kLeft };

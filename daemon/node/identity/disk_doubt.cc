@@ -47,14 +47,11 @@ void DiskDoubt::start() {
   const std::string& repairs = runtime_.config.repairs;
   const bool awaits_copy = !repairs.empty() && runtime_.config.weight != 0;
   runtime_.conditions.set(Symptom::kStoreSetAside, awaits_copy, {.detail = repairs});
-  runtime_.submit(*this, kRead,
-                  storage::ReadMeta{{std::string(kName), std::string(DiskMarks::kName)}});
+  runtime_.submit(storage::ReadMeta{{std::string(kName), std::string(DiskMarks::kName)}},
+                  [this](const auto& result) { on_read(result); });
 }
 
-void DiskDoubt::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
-  if (cookie == kStart) ready_ = true;  // if it failed, the next write stops the daemon
-  if (cookie == kAcceptance) on_acceptance_stored(result.status);
-  if (cookie != kRead) return;
+void DiskDoubt::on_read(const storage::StorageResult& result) {
   if (result.status.ok()) {
     const auto& values = std::get<storage::ReadMetaResult>(result.value).values;
     static_cast<void>(history_.ParseFromString(values[0].value_or("")));
@@ -67,13 +64,13 @@ void DiskDoubt::on_storage_done(uint64_t cookie, storage::StorageResult& result)
   pb::DiskMark& present = *history_.add_starts();
   present.set_start(runtime_.disk_mark.start);
   present.set_mark(result.disk_mark);
-  store(kStart);
+  store([this](const auto&) { ready_ = true; });  // if it fails, the next write stops the daemon
 }
 
-void DiskDoubt::store(Request request) {
+void DiskDoubt::store(Runtime::Stored then) {
   runtime_.submit(
-      *this, request,
-      storage::WriteMeta{{{std::string(kName), history_.SerializeAsString()}}, {}, disk_mark_min_});
+      storage::WriteMeta{{{std::string(kName), history_.SerializeAsString()}}, {}, disk_mark_min_},
+      std::move(then));
 }
 
 void DiskDoubt::on_view_changed() {
@@ -125,7 +122,7 @@ void DiskDoubt::ask(NodeId member) {
 
 void DiskDoubt::on_deadline(uint64_t cookie) {
   if (cookie == kAcceptTimer) return expire_acceptances();
-  if (cookie == kStoreTimer) return store(kAcceptance);
+  if (cookie == kStoreTimer) return store_acceptance();
   timer_ = 0;
   if (wants_all()) update_doubt();  // a source may have died
   judge();
@@ -212,7 +209,7 @@ void DiskDoubt::judge() {
     disk_.has_lost_writes = true;
     if (seen > history_.seen()) {
       history_.set_seen(seen);
-      store(kNote);
+      store();
     }
     return lose(
         seen == kSeenByItself
@@ -251,7 +248,7 @@ void DiskDoubt::update_doubt() {
   since_ = runtime_.now.at;
   if (is_doubtful || !history_.wants_all()) return;
   history_.clear_wants_all();
-  store(kNote);
+  store();
 }
 
 void DiskDoubt::forget_starts() {
@@ -264,7 +261,7 @@ void DiskDoubt::forget_starts() {
   }
   auto& starts = *history_.mutable_starts();
   starts.erase(starts.begin(), std::prev(starts.end()));
-  store(kNote);
+  store();
 }
 
 // ---- A loss
@@ -295,7 +292,7 @@ void DiskDoubt::repair() {
   if (runtime_.planned_end) return;
   if (disk_.has_lost_writes && cluster_.is_forked && !history_.is_forked()) {
     history_.set_is_forked(true);
-    store(kNote);
+    store();
   }
   // In a fork, those who would give the copy may have theirs from this old disk.
   if (lost_.empty() || cluster_.is_forked || history_.is_forked()) return;
@@ -482,14 +479,16 @@ void DiskDoubt::accept_loss(RequestId client, const std::string& name) {
   }
 }
 
-void DiskDoubt::on_acceptance_stored(const Status& status) {
-  if (!status.ok()) {
-    runtime_.deadlines.set(runtime_.now.at + kAskLast, *this, kStoreTimer);
-    return;
-  }
-  is_storing_acceptance_ = false;
-  confirm_acceptances(cluster_.self, runtime_.disk_mark.start);
-  for (const auto& [member, answer] : answers_) ask(member);
+void DiskDoubt::store_acceptance() {
+  store([this](const storage::StorageResult& result) {
+    if (!result.status.ok()) {
+      runtime_.deadlines.set(runtime_.now.at + kAskLast, *this, kStoreTimer);
+      return;
+    }
+    is_storing_acceptance_ = false;
+    confirm_acceptances(cluster_.self, runtime_.disk_mark.start);
+    for (const auto& [member, answer] : answers_) ask(member);
+  });
 }
 
 void DiskDoubt::confirm_acceptances(NodeId member, uint64_t start) {
@@ -564,7 +563,7 @@ void DiskDoubt::give_up_writes() {
   }
   is_storing_acceptance_ = true;
   disk_mark_min_ = held + kMarkLeap;
-  store(kAcceptance);
+  store_acceptance();
   for (const auto& [member, answer] : answers_) {
     if (runtime_.now.at - answer.at < kFresh) catch_up_with(member);
   }
@@ -577,7 +576,7 @@ void DiskDoubt::end_sparing(NodeId member) {
   const auto found = std::ranges::find(members, member.value);
   if (found == members.end()) return;
   members.erase(found);
-  store(kNote);
+  store();
 }
 
 void DiskDoubt::catch_up_with(NodeId member) {
@@ -608,7 +607,7 @@ void DiskDoubt::on_caught_up(NodeId source, bool is_whole) {
   auto& members = *history_.mutable_to_catch_up();
   if (is_whole) {
     members.erase(std::remove(members.begin(), members.end(), source.value), members.end());
-    store(kNote);
+    store();
   } else {
     silent_.insert(source);
   }

@@ -111,11 +111,9 @@ class DiskDoubt final : public Part {
   // Another member has a newer one.
   bool lacks_epoch() const;
 
-  void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
   void on_deadline(uint64_t cookie) override;
 
  private:
-  enum Request : uint64_t { kRead, kStart, kNote, kAcceptance };
   enum Timer : uint64_t { kAskTimer, kAcceptTimer, kStoreTimer };
   enum class Comparison { kNone, kDue, kRuns, kDone };
   struct Answer {
@@ -141,6 +139,7 @@ class DiskDoubt final : public Part {
     Instant until;
   };
 
+  void on_read(const storage::StorageResult& result);
   void on_question(const pb::Envelope& message);
   void on_answer(const pb::Envelope& message);
   // Tells the sender what this daemon saw of its disk. `asker` is its present start.
@@ -176,7 +175,7 @@ class DiskDoubt final : public Part {
   bool has_loss_to_accept() const { return !is_confirmed_ || (is_damaged() && !disk_.is_doubtful); }
   void accept();
   void give_up_writes();
-  void on_acceptance_stored(const Status& status);
+  void store_acceptance();
   void confirm_acceptances(NodeId member, uint64_t start);
   void expire_acceptances();
   void ask();
@@ -186,7 +185,7 @@ class DiskDoubt final : public Part {
   void show();
   DoubtFindings findings() const;
   void show_catch_up();
-  void store(Request request);
+  void store(Runtime::Stored then = {});
 
   Runtime& runtime_;
   const ClusterState& cluster_;
@@ -209,7 +208,7 @@ class DiskDoubt final : public Part {
   bool is_confirmed_ = false;     // by the others, or by an operator
   bool was_confirmed_ = false;    // at any time since the start
   std::set<NodeId> sources_;      // to catch up with now
-  std::set<NodeId> silent_;       // that did not answer then, or are of a version that cannot
+  std::set<NodeId> silent_;       // that did not answer then
   Comparison comparison_ = Comparison::kNone;
   Instant compared_at_{};
   Duration interval_ = kAskFirst;

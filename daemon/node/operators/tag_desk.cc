@@ -15,7 +15,7 @@ void TagDesk::start(const std::string& stored) {
     if (changed.given() == membership::encode_tags(tags)) {
       tags = membership::change_tags({}, changed.tags()).value_or(tags);
     } else {
-      runtime_.submit(*this, 0, storage::WriteMeta{{}, {std::string(DurableState::kTagsName)}});
+      runtime_.submit(storage::WriteMeta{{}, {std::string(DurableState::kTagsName)}});
     }
   }
   cluster_.gossip->set_tags(std::move(tags), runtime_.now.at);
@@ -69,18 +69,12 @@ void TagDesk::change(const std::string& changes, Done done) {
   stored.set_given(membership::encode_tags(runtime_.config.tags));
   stored.set_tags(membership::encode_tags(*tags));
   cluster_.gossip->set_tags(*std::move(tags), runtime_.now.at);
-  storing_.emplace(++last_cookie_, std::move(done));
   runtime_.submit(
-      *this, last_cookie_,
-      storage::WriteMeta{{{std::string(DurableState::kTagsName), stored.SerializeAsString()}}});
-}
-
-void TagDesk::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
-  const auto done = storing_.extract(cookie);
-  if (done.empty()) return;
-  done.mapped()(result.status.ok() ? ""
-                                   : "the tags are set, but only until the member restarts: " +
-                                         result.status.message());
+      storage::WriteMeta{{{std::string(DurableState::kTagsName), stored.SerializeAsString()}}},
+      [then = std::move(done)](const storage::StorageResult& result) {
+        if (result.status.ok()) return then("");
+        then("the tags are set, but only until the member restarts: " + result.status.message());
+      });
 }
 
 void TagDesk::on_reply(const pb::TagReply& reply) {

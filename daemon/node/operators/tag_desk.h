@@ -22,7 +22,6 @@ class TagDesk final : public Part {
   void on_request(RequestId id, const TagRequest& request);
   void on_order(const pb::Envelope& message);
   void on_reply(const pb::TagReply& reply);
-  void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
   void on_deadline(uint64_t cookie) override;
 
   size_t running() const { return waiting_.size(); }
@@ -37,8 +36,6 @@ class TagDesk final : public Part {
   Runtime& runtime_;
   const ClusterState& cluster_;
   std::map<uint64_t, RequestId> waiting_;  // by operation
-  std::map<uint64_t, Done> storing_;       // by cookie, from 1
-  uint64_t last_cookie_ = 0;
 };
 
 }  // namespace torc::node
