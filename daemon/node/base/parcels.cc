@@ -38,9 +38,8 @@ void Parcels::on_peer_lost(const Address& peer) {
   for (auto& [id, parcel] : at->second.out) {
     if (parcel.offer.may_lack_pieces()) continue;
     parcel.offer.set_may_lack_pieces(true);
-    pb::Envelope message;
-    *message.mutable_parcel_offer() = parcel.offer;
-    runtime_.send(peer, Channel::kStream, message);
+    // Only once, or a slow link would carry the pieces many times.
+    send_offer(peer, parcel, /*may_lack_pieces=*/true);
   }
 }
 
@@ -87,11 +86,10 @@ void Parcels::offer(const Address& to, const pb::Envelope& message, Permit permi
   send_offer(to, peer.out.emplace(last_id_, std::move(parcel)).first->second);
 }
 
-void Parcels::send_offer(const Address& to, const Outgoing& parcel) {
+void Parcels::send_offer(const Address& to, const Outgoing& parcel, bool may_lack_pieces) {
   pb::Envelope message;
   *message.mutable_parcel_offer() = parcel.offer;
-  // Only once, or a slow link would carry the pieces many times.
-  message.mutable_parcel_offer()->clear_may_lack_pieces();
+  message.mutable_parcel_offer()->set_may_lack_pieces(may_lack_pieces);
   runtime_.send(to, Channel::kStream, message);
 }
 

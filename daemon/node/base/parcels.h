@@ -88,7 +88,7 @@ class Parcels final : public Part {
   Instant moved_at(const Peer& peer, const Incoming& parcel) const {
     return parcel.permit.is_waiting() ? piece_at_ : peer.moved_at;
   }
-  void send_offer(const Address& to, const Outgoing& parcel);
+  void send_offer(const Address& to, const Outgoing& parcel, bool may_lack_pieces = false);
   void withdraw(Peer& peer, uint64_t id);
   // Asks for pieces until the window is full.
   void pull(const Address& from, Peer& peer);
