@@ -387,9 +387,6 @@ void Gossip::remove_member(NodeId id) {
 void Gossip::call(NodeId id, Instant now) {
   impl_->call(id, now);
 }
-void Gossip::dial(NodeId id) {
-  if (find(id) != nullptr) impl_->dial(id);
-}
 void Gossip::outbid(Instant now) {
   impl_->outbid(now);
 }

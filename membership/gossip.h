@@ -107,8 +107,6 @@ class Gossip {
   // Contacts a member at once if it is considered dead, by datagram and by stream (a stream to a
   // stopped process is refused); at most once per second.
   void call(NodeId id, Instant now);
-  // Sends a known member a ping out of turn. Nothing follows if it does not answer.
-  void dial(NodeId id);
   // This process is the one that stays, whatever was said of others under its id: it takes a higher
   // incarnation than theirs.
   void outbid(Instant now);

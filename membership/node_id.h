@@ -5,9 +5,7 @@
 #include <compare>
 #include <cstdint>
 #include <functional>
-#include <optional>
 #include <string>
-#include <string_view>
 
 namespace torc {
 
@@ -19,8 +17,6 @@ struct NodeId {
 
   // 16 lower-case hex digits.
   std::string to_string() const;
-  // The inverse of to_string(); nullopt for anything else.
-  static std::optional<NodeId> parse(std::string_view text);
 };
 
 }  // namespace torc

@@ -69,7 +69,6 @@ void PartitionDigest::add(uint32_t position, std::string_view engine_key, std::s
     expired_garbage += is_key(record);
   } else {
     leaf.live += hash;
-    passing += !is_key(record) || record.expires_at() != 0;
   }
 }
 
@@ -84,7 +83,6 @@ void PartitionDigest::add(const PartitionDigest& other) {
   bytes += other.bytes;
   garbage_bytes += other.garbage_bytes;
   expired_garbage += other.expired_garbage;
-  passing += other.passing;
   first_expiry_ms = std::min(first_expiry_ms, other.first_expiry_ms);
   old += other.old;
   dead_bytes += other.dead_bytes;

@@ -34,9 +34,8 @@ struct PartitionDigest {
   uint64_t bytes = 0;    // of all records
   uint64_t garbage_bytes = 0;
   uint64_t expired_garbage = 0;  // records; the rest of the garbage was deleted
-  // Records that are to become garbage one day; while there are none, a later mark changes nothing.
-  uint64_t passing = 0;
-  // The earliest expiry among these and the garbage, in ms since the Unix epoch; 1 for a deletion.
+  // The earliest expiry among the garbage and the records that are to become garbage, in ms since
+  // the Unix epoch; 1 for a deletion.
   uint64_t first_expiry_ms = UINT64_MAX;
   uint64_t old = 0;            // as a leaf, of all records at or below the mark's version
   uint64_t dead_bytes = 0;     // of records that are deleted or expired

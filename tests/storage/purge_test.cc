@@ -168,10 +168,8 @@ TEST_CASE("digest: garbage is counted apart, as the mark says") {
   bench.store("value", value_of(5));
   bench.store("deleted", tombstone_of(5));
   CHECK(bench.digest(1).garbage == 0);
-  CHECK(bench.digest(1).passing == 1);
   const PartitionDigest digest = bench.digest(1, {10, 0});
   CHECK(digest.garbage == 1);
-  CHECK(digest.passing == 0);
   CHECK(digest.leaves[0].garbage != 0);
   CHECK(digest.leaves[0].live != bench.digest(1).leaves[0].live);
 }

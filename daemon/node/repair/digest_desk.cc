@@ -184,7 +184,6 @@ void DigestDesk::reply(const Order& order, pb::DigestReply::Status status) {
     }
     reply.set_records(order.digest.records);
     reply.set_garbage_records(order.digest.garbage);
-    reply.set_passing_records(order.digest.passing);
     reply.set_bytes(order.digest.bytes);
     reply.set_closed(fence_.closed());
     if (order.has_old) reply.set_old(order.digest.old);
