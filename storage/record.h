@@ -28,6 +28,9 @@ enum class ValueType : uint8_t {
   kCausal,
 };
 
+// Of one word of a command, such as a value.
+constexpr size_t kValueBytesMax = 16 * 1024 * 1024;
+
 // As clients see it.
 constexpr ValueType shown_type(ValueType type) {
   return type == ValueType::kPagedString ? ValueType::kString : type;

@@ -14,6 +14,7 @@
 #include "daemon/ctl/files.h"
 #include "daemon/ctl/table.h"
 #include "daemon/ctl/wording.h"
+#include "storage/collection.h"
 
 namespace torc::ctl {
 namespace {
@@ -21,7 +22,7 @@ namespace {
 using Json = nlohmann::json;
 
 // One byte more than the cluster accepts, so that the cluster refuses a longer value.
-constexpr size_t kInputBytesMax = 16 * 1024 * 1024 + 1;
+constexpr size_t kInputBytesMax = storage::kValueBytesMax + 1;
 
 constexpr const char* kNoSuchKey = "(nil): no such key";
 

@@ -11,6 +11,7 @@
 #include "daemon/ctl/counted.h"
 #include "daemon/input/number.h"
 #include "daemon/input/text.h"
+#include "storage/collection.h"
 
 namespace torc::ctl {
 namespace {
@@ -33,7 +34,7 @@ bool needs_parts(std::string_view string) {
   if (string.size() <= kPieceBytesMax) return false;
   constexpr size_t kSparseBytesPerByte = 256;  // so its commands have far fewer bytes than it
   const auto zeros = static_cast<size_t>(std::ranges::count(string, '\0'));
-  return string.size() > kDaemonValueBytesMax ||
+  return string.size() > storage::kValueBytesMax ||
          string.size() - zeros < string.size() / kSparseBytesPerByte;
 }
 

@@ -22,8 +22,6 @@ using WordViews = std::vector<std::string_view>;
 
 // A piece is larger only if a single element is.
 constexpr size_t kPieceBytesMax = 1 << 20;
-// What a daemon takes as one word.
-constexpr size_t kDaemonValueBytesMax = 16 << 20;
 // Of small keys. Each batch costs a daemon two rounds and a sync, however few keys it has.
 constexpr size_t kKeysWrittenAtOnce = 4096;
 // A key of several pieces is built under its staging key, and renamed when it is whole. That is its

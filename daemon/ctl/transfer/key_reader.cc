@@ -10,6 +10,7 @@
 #include "daemon/ctl/transfer/page_size.h"
 #include "daemon/rdb/value_reader.h"
 #include "daemon/rdb/writer.h"
+#include "storage/collection.h"
 
 namespace torc::ctl {
 namespace {
@@ -22,7 +23,7 @@ constexpr int kPagedReadsMax = 3;
 constexpr size_t kGroupBytesMax = 8 << 20;
 // Of the memory of a string, which is up to twice its length. One that SET can take is read whole,
 // so that it comes in the same commands from any server.
-constexpr size_t kWholeStringBytesMax = 3 * kDaemonValueBytesMax;
+constexpr size_t kWholeStringBytesMax = 3 * storage::kValueBytesMax;
 // Where the server has not told a size.
 constexpr size_t kAssumedKeyBytes = kGroupBytesMax / 16;
 constexpr const char* kNotUnderstood = "an answer is not understood";

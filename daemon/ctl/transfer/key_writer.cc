@@ -7,6 +7,7 @@
 #include "daemon/ctl/cluster_status.h"
 #include "daemon/input/number.h"
 #include "daemon/input/text.h"
+#include "storage/collection.h"
 
 namespace torc::ctl {
 namespace {
@@ -79,7 +80,7 @@ Outcome KeyWriter::add(KeyPiece piece) {
       piece.is_compound() && piece.replaces && (!is_whole || (may_fail && !piece.is_abandoned));
   std::string error = piece.is_first ? "" : earlier_error_;
   if (error.empty()) error = piece.flaw;
-  if (error.empty() && bytes > kDaemonValueBytesMax) error = beyond_limits(piece);
+  if (error.empty() && bytes > storage::kValueBytesMax) error = beyond_limits(piece);
   // The next piece depends on the outcome of this one, and a flaw may end the import. Very long
   // keys can share their staging key.
   const bool is_urgent =
@@ -101,9 +102,9 @@ std::string KeyWriter::beyond_limits(const KeyPiece& piece) {
   if (*is_redis_) return {};
   for (const Words& command : piece.commands) {
     const size_t longest = std::ranges::max_element(command, {}, &std::string::size)->size();
-    if (longest > kDaemonValueBytesMax) {
+    if (longest > storage::kValueBytesMax) {
       return "TOOBIG a value has " + std::to_string(longest) + " bytes, and the limit is " +
-             std::to_string(kDaemonValueBytesMax);
+             std::to_string(storage::kValueBytesMax);
     }
   }
   if (piece.bytes() <= kDaemonCommandBytesMax) return {};

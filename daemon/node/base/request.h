@@ -48,9 +48,9 @@ using storage::Database;
 using storage::kDatabases;
 
 constexpr size_t kKeyBytesMax = 64 * 1024;  // of its plain name
-constexpr size_t kValueBytesMax = 16 * 1024 * 1024;
 using storage::kSiblingBytesMax;
 using storage::kSiblingsMax;
+using storage::kValueBytesMax;
 // Daemons that write a causal key at once can take it beyond its limits. A restore may go so many
 // times as far: what five restores write at once must still fit into a record.
 constexpr size_t kOversizeFactor = 4;
