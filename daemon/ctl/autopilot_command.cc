@@ -37,11 +37,9 @@ Outcome autopilot(Client& client, const AutopilotFlags& flags, bool json) {
     const auto set = client.run({command.begin(), command.end()});
     if (!set) return std::unexpected(set.error());
   }
-  const auto text = fetch_document(client, "TORC.AUTOPILOT");
-  if (!text) return std::unexpected(text.error());
-  const nlohmann::json told = nlohmann::json::parse(*text, nullptr, false);
-  if (!told.is_object()) return std::unexpected("TORC.AUTOPILOT gave no JSON");
-  json ? print_json(told) : print(fit_to_terminal(autopilot_text(told)));
+  const auto told = fetch_object(client, "TORC.AUTOPILOT");
+  if (!told) return std::unexpected(told.error());
+  json ? print_json(*told) : print(fit_to_terminal(autopilot_text(*told)));
   return {};
 }
 

@@ -177,12 +177,7 @@ std::string racks_text(const Json& status) {
 // Two lines for each: what is wrong, and what to do.
 std::vector<std::string> condition_lines(const Json& status) {
   std::vector<std::string> lines;
-  if (!status.contains("conditions")) {
-    for (const Json& alarm : status.value("alarms", Json::array()))
-      lines.push_back("ALARM      " + alarm_text(alarm));
-    return lines;
-  }
-  for (const Json& condition : status["conditions"]) {
+  for (const Json& condition : status.value("conditions", Json::array())) {
     const std::string subject = cell(condition, "subject");
     const std::string text = cell(condition, "text");
     const bool is_named = subject == "-" || text.starts_with(subject + " ");

@@ -4,6 +4,7 @@
 #include <climits>
 
 #include "daemon/ctl/top_text.h"
+#include "daemon/ctl/wording.h"
 #include "daemon/input/number.h"
 
 namespace torc::ctl {
@@ -17,6 +18,18 @@ std::expected<std::string, std::string> fetch_document(Client& client, std::stri
     return std::unexpected(std::string(command) + " gave no text");
   }
   return std::string(text_of(**reply));
+}
+
+std::expected<Json, std::string> fetch_object(Client& client, std::string_view command) {
+  const auto text = fetch_document(client, command);
+  if (!text) return std::unexpected(text.error());
+  Json object = Json::parse(*text, nullptr, false);
+  if (!object.is_object()) return std::unexpected(std::string(command) + " gave no JSON");
+  return object;
+}
+
+std::expected<LiveRing, std::string> fetch_ring(Client& client) {
+  return fetch_document(client, "TORC.RING").and_then(read_live_ring);
 }
 
 std::expected<Json, std::string> fetch_status(Client& client) {
@@ -37,11 +50,7 @@ std::expected<Json, std::string> fetch_status(Client& client) {
 }
 
 MemberAddress address_of(const Json& member) {
-  const auto text = [&](const char* name) {
-    const Json value = member.value(name, Json());
-    return value.is_string() ? value.get<std::string>() : std::string();
-  };
-  return {text("client"), text("client_host")};
+  return {text_field(member, "client"), text_field(member, "client_host")};
 }
 
 std::expected<bool, std::string> is_redis(Client& client) {

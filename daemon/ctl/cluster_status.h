@@ -7,11 +7,14 @@
 #include <string>
 
 #include "daemon/ctl/client.h"
+#include "daemon/ctl/ring_check.h"
 
 namespace torc::ctl {
 
 // Runs a command that answers with a JSON document, and returns its text.
 std::expected<std::string, std::string> fetch_document(Client& client, std::string_view command);
+std::expected<nlohmann::json, std::string> fetch_object(Client& client, std::string_view command);
+std::expected<LiveRing, std::string> fetch_ring(Client& client);
 
 std::expected<nlohmann::json, std::string> fetch_status(Client& client);
 

@@ -18,14 +18,6 @@ using Json = nlohmann::json;
 
 constexpr auto kWatchInterval = std::chrono::milliseconds(500);
 
-std::expected<Json, std::string> fetch_migration(Client& client) {
-  const auto text = fetch_document(client, "TORC.MIGRATION");
-  if (!text) return std::unexpected(text.error());
-  Json migration = Json::parse(*text, nullptr, false);
-  if (!migration.is_object()) return std::unexpected("TORC.MIGRATION gave no JSON");
-  return migration;
-}
-
 bool is_moving(const Json& migration) {
   return migration.value("transition", Json()).is_object();
 }
@@ -36,7 +28,7 @@ Outcome watch(Client& client, bool json) {
   const bool in_place = !json && isatty(STDOUT_FILENO) != 0;
   std::string shown;
   while (true) {
-    const auto migration = fetch_migration(client);
+    const auto migration = fetch_object(client, "TORC.MIGRATION");
     if (!migration) return std::unexpected(migration.error());
     std::string now = json       ? migration->dump(-1, ' ', false, Json::error_handler_t::replace)
                       : in_place ? fit_to_terminal(migration_picture(*migration))
@@ -63,7 +55,7 @@ Outcome migration(Client& client, const MigrationFlags& flags, bool json) {
     if (!set) return std::unexpected(set.error());
   }
   if (flags.watch) return watch(client, json);
-  const auto migration = fetch_migration(client);
+  const auto migration = fetch_object(client, "TORC.MIGRATION");
   if (!migration) return std::unexpected(migration.error());
   if (json) {
     print_json(*migration);

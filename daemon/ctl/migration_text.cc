@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
-#include <cstdio>
+#include <format>
 #include <nlohmann/json.hpp>
 
 #include "daemon/ctl/table.h"
@@ -76,10 +76,7 @@ std::string bytes_text(const Json& bytes) {
     value /= 1000;
     ++unit;
   }
-  char out[32];
-  std::snprintf(out, sizeof out, unit == 0 || value >= 100 ? "%.0f %s" : "%.1f %s", value,
-                kNames[unit]);
-  return out;
+  return std::format("{:.{}f} {}", value, unit == 0 || value >= 100 ? 0 : 1, kNames[unit]);
 }
 
 std::string seconds_text(const Json& seconds) {

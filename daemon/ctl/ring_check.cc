@@ -1,5 +1,7 @@
 #include "daemon/ctl/ring_check.h"
 
+#include <absl/strings/str_join.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -29,9 +31,7 @@ void add(std::vector<Finding>& findings, const std::string& sentence, const std:
 
 std::string to_text(const Finding& finding, size_t tables) {
   if (finding.daemons.size() == tables) return finding.sentence;
-  std::string names;
-  for (const std::string& daemon : finding.daemons) names += (names.empty() ? "" : ", ") + daemon;
-  return "by " + names + ": " + finding.sentence;
+  return "by " + absl::StrJoin(finding.daemons, ", ") + ": " + finding.sentence;
 }
 
 std::string summary_of(const LiveRing& ring, size_t daemons) {
@@ -55,10 +55,7 @@ std::expected<LiveRing, std::string> read_live_ring(std::string_view json) {
       },
       false);
   if (!head.is_object()) return std::unexpected("TORC.RING gave no JSON object");
-  const auto text = [&](const char* field) {
-    const auto found = head.find(field);
-    return found != head.end() && found->is_string() ? found->get<std::string>() : std::string();
-  };
+  const auto text = [&](const char* field) { return text_field(head, field); };
   const auto epoch = head.find("epoch");
   if (epoch == head.end() || !epoch->is_number_unsigned() || text("digest").empty()) {
     return std::unexpected("TORC.RING gave no epoch or no digest");

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
+#include <format>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <thread>
@@ -27,11 +28,8 @@ constexpr int kCheckTries = 10;
 constexpr auto kCheckInterval = std::chrono::milliseconds(300);
 
 std::string percent_of(uint64_t part, uint64_t whole) {
-  char text[32];
-  const double share =
-      whole == 0 ? 0 : 100.0 * static_cast<double>(part) / static_cast<double>(whole);
-  std::snprintf(text, sizeof text, "%.2f", share);
-  return text;
+  return std::format(
+      "{:.2f}", whole == 0 ? 0 : 100.0 * static_cast<double>(part) / static_cast<double>(whole));
 }
 
 // The ring with owners by name, and each member's share.
@@ -228,9 +226,7 @@ Outcome check(Client& client, bool json) {
 Outcome check_without(Client& client, const std::vector<std::string>& names, bool json) {
   const auto status = fetch_status(client);
   if (!status) return std::unexpected(status.error());
-  const auto document = fetch_document(client, "TORC.RING");
-  if (!document) return std::unexpected(document.error());
-  const auto ring = read_live_ring(*document);
+  const auto ring = fetch_ring(client);
   if (!ring) return std::unexpected(ring.error());
   const auto loss = check_loss(*status, ring->saved.table, names);
   if (!loss) return std::unexpected(loss.error());

@@ -25,7 +25,7 @@ constexpr auto kRefreshInterval = std::chrono::seconds(1);
 // A daemon that does not answer must not hold up the others for long; it is asked again later.
 constexpr auto kAbsentFor = std::chrono::seconds(10);
 
-// None where the daemon is too old for the command, or the user may not read keys.
+// None where the user may not read keys.
 std::map<std::string, uint64_t> hot_keys_at(Client& client) {
   std::map<std::string, uint64_t> keys;
   const auto reply = client.run({"TORC.HOTKEYS"});

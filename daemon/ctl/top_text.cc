@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <format>
 #include <functional>
 #include <limits>
 #include <nlohmann/json.hpp>
@@ -66,9 +67,7 @@ std::string ms(const LatencyCounts& counts, double share) {
   const uint64_t us = quantile_us(counts, share);
   if (us == 0) return "-";
   if (us == std::numeric_limits<uint64_t>::max()) return ">7000";
-  char text[32];
-  std::snprintf(text, sizeof text, "%g", static_cast<double>(us) / 1000);
-  return text;
+  return std::format("{:g}", static_cast<double>(us) / 1000);
 }
 
 Traffic sum(const TrafficByMember& traffic) {

@@ -92,9 +92,6 @@ class Watch {
     asker->wait_up_to(kSubscribeTimeoutS);
     const auto status = fetch_status(*asker);
     if (!status) return failed(status.error());
-    const auto has_tags = [](const Json& member) { return member.contains("tags"); };
-    if (std::ranges::none_of((*status)["members"], has_tags))
-      return failed("its version of torc sends no events");
     if (status->value("dismissed", Json()) == true) return failed("it is no longer a member");
     if (const std::string why = roster_.objection_to(*status); !why.empty()) return failed(why);
     daemon_ = text_field(*status, "me");

@@ -1,5 +1,7 @@
 #include "daemon/ctl/backup/backup_parts.h"
 
+#include <absl/strings/str_join.h>
+
 #include <algorithm>
 #include <cassert>
 #include <ctime>
@@ -33,9 +35,7 @@ std::string missing_parts(const placement::RingSnapshot& ring,
     const size_t majority = owners.size() / 2 + 1;
     if (absent.size() >= majority) missing.insert(absent.begin(), absent.end());
   }
-  std::string names;
-  for (const std::string& name : missing) names += (names.empty() ? "" : ", ") + name;
-  return names;
+  return absl::StrJoin(missing, ", ");
 }
 
 std::string backup_name(int64_t unix_s) {

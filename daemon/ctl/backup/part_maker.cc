@@ -32,12 +32,6 @@ bool has_met_other_run(const Holder& holder) {
   return has_failed_with(holder, "exists already") || has_failed_with(holder, "is being made");
 }
 
-std::expected<LiveRing, std::string> fetch_ring(Client& client) {
-  const auto text = fetch_document(client, "TORC.RING");
-  if (!text) return std::unexpected(text.error());
-  return read_live_ring(*text);
-}
-
 // A member takes part for as long as its holder has no error.
 class PartMaker {
  public:

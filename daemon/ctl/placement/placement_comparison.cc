@@ -243,7 +243,6 @@ class Run {
   }
 
   void measure() {
-    outcome_.shares_before_pct = shares_of(outcome_.before);
     outcome_.shares_pct = shares_of(outcome_.after);
     measure_movement();
     measure_balance();

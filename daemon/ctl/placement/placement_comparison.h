@@ -35,12 +35,11 @@ struct PolicyOutcome {
   // Each member's copies relative to its fair share, after the change.
   double max_over_mean = 0;
   double sd_pct = 0;
-  std::vector<double> shares_before_pct{};  // of all copies, by place in Everyone
-  std::vector<double> shares_pct{};         // after
-  uint64_t rack_violations = 0;             // rows with more copies in a rack than the rule allows
-  uint64_t shortfall = 0;                   // missing copies
-  double lookup_ns = 0;                     // the owner of a hashed key
-  double rebuild_ms = 0;                    // the table, or ring, after the change
+  std::vector<double> shares_pct{};  // after; of all copies, by place in Everyone
+  uint64_t rack_violations = 0;      // rows with more copies in a rack than the rule allows
+  uint64_t shortfall = 0;            // missing copies
+  double lookup_ns = 0;              // the owner of a hashed key
+  double rebuild_ms = 0;             // the table, or ring, after the change
 };
 
 // Each member's fair share after the change, in percent of all copies, by position in Everyone: as

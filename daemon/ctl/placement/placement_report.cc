@@ -1,6 +1,6 @@
 #include "daemon/ctl/placement/placement_report.h"
 
-#include <cstdio>
+#include <format>
 #include <nlohmann/json.hpp>
 #include <vector>
 
@@ -15,9 +15,7 @@ using enum Table::Align;
 constexpr size_t kShareRowsMax = 24;
 
 std::string decimals(double value, int digits) {
-  char text[48];
-  std::snprintf(text, sizeof text, "%.*f", digits, value);
-  return text;
+  return std::format("{:.{}f}", value, digits);
 }
 
 std::string heading(const PlacementScenario& scenario) {

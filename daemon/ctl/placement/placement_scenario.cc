@@ -1,5 +1,7 @@
 #include "daemon/ctl/placement/placement_scenario.h"
 
+#include <absl/strings/str_split.h>
+
 #include <algorithm>
 #include <array>
 #include <bit>
@@ -36,14 +38,8 @@ std::string in_quotes(std::string_view text) {
 }
 
 // The parts between commas; an empty text has one empty part.
-std::vector<std::string> split(std::string_view text) {
-  std::vector<std::string> parts;
-  while (true) {
-    const size_t comma = text.find(',');
-    parts.emplace_back(text.substr(0, comma));
-    if (comma == std::string_view::npos) return parts;
-    text.remove_prefix(comma + 1);
-  }
+std::vector<std::string> split(const std::string& text) {
+  return absl::StrSplit(text, ',');
 }
 
 bool is_number(std::string_view text) {
@@ -99,9 +95,8 @@ class Reader {
       scenario_.keys = *keys;
       scenario_.replication = 1;  // unless --replication says more
     }
-    const std::pair<uint32_t, uint32_t> copies{1, placement::kReplicationMax};
-    if (auto done = read_into(scenario_.replication, "--replication", flags_.replication,
-                              copies.first, copies.second);
+    if (auto done = read_into(scenario_.replication, "--replication", flags_.replication, 1,
+                              placement::kReplicationMax);
         !done) {
       return done;
     }

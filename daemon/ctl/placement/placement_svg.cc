@@ -1,8 +1,10 @@
 #include "daemon/ctl/placement/placement_svg.h"
 
+#include <absl/strings/str_replace.h>
+
 #include <algorithm>
 #include <cmath>
-#include <cstdio>
+#include <format>
 #include <map>
 #include <numbers>
 #include <numeric>
@@ -31,32 +33,12 @@ constexpr size_t kLegendMax = 24;
 constexpr size_t kSlots = 720;
 
 std::string svg_number(double value) {
-  char text[32];
-  std::snprintf(text, sizeof text, "%.2f", value);
-  return text;
+  return std::format("{:.2f}", value);
 }
 
 std::string escape(std::string_view text) {
-  std::string out;
-  for (const char c : text) {
-    switch (c) {
-      case '<':
-        out += "&lt;";
-        break;
-      case '>':
-        out += "&gt;";
-        break;
-      case '&':
-        out += "&amp;";
-        break;
-      case '"':
-        out += "&quot;";
-        break;
-      default:
-        out += c;
-    }
-  }
-  return out;
+  return absl::StrReplaceAll({text.data(), text.size()},
+                             {{"<", "&lt;"}, {">", "&gt;"}, {"&", "&amp;"}, {"\"", "&quot;"}});
 }
 
 // Hues a golden angle apart differ between neighbours, however many there are. Remaining members
@@ -68,8 +50,8 @@ std::vector<std::string> colours_of(const Everyone& everyone) {
     const bool is_new = !everyone.was[m];
     const double turn = std::fmod(210 + 137.508 * static_cast<double>(m), 360);
     const int hue = is_new ? (350 + 14 * newcomers++) % 360 : static_cast<int>(turn);
-    char text[40];
-    std::snprintf(text, sizeof text, "hsl(%d,%d%%,%d%%)", hue, is_new ? 95 : 42, is_new ? 45 : 68);
+    const std::string text =
+        std::format("hsl({},{}%,{}%)", hue, is_new ? 95 : 42, is_new ? 45 : 68);
     colours.emplace_back(everyone.is[m] ? text : "#9a9a9a");
   }
   return colours;

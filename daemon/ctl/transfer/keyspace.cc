@@ -1,5 +1,7 @@
 #include "daemon/ctl/transfer/keyspace.h"
 
+#include <absl/strings/str_join.h>
+
 #include <algorithm>
 #include <map>
 #include <utility>
@@ -305,8 +307,7 @@ std::expected<std::string, std::string> Keyspace::moved_slots() {
 }
 
 std::string Keyspace::gaps_text() const {
-  std::string words;
-  for (const std::string& gap : omissions_.gaps) words += (words.empty() ? "" : "; ") + gap;
+  std::string words = absl::StrJoin(omissions_.gaps, "; ");
   if (omissions_.unreadable_partitions == 0) return words;
   return words + (words.empty() ? "" : "; ") + "some or all keys of " +
          counted(omissions_.unreadable_partitions, "partition") + " cannot be read";
