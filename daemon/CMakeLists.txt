@@ -1,7 +1,8 @@
 # The core: pure protocol logic. It links neither libuv nor RocksDB.
-torc_protobuf(torc_node_proto PROTOS node/base/atomic.proto node/base/clients.proto node/base/copies.proto node/base/health.proto
-                      node/base/peer.proto node/base/plan.proto node/base/pubsub.proto node/base/tracking.proto
-                      node/base/transition.proto node/identity/identity.proto node/moves/copy_state.proto node/repair/hints.proto
+torc_protobuf(torc_node_proto PROTOS node/base/proto/atomic.proto node/base/proto/clients.proto node/base/proto/copies.proto
+                      node/base/proto/health.proto node/base/proto/peer.proto node/base/proto/plan.proto
+                      node/base/proto/pubsub.proto node/base/proto/tracking.proto node/base/proto/transition.proto
+                      node/identity/identity.proto node/moves/copy_state.proto node/repair/hints.proto
                LINK torc_membership_proto)
 # Its rooms are four units: the cluster, values, services, and the rest, which serves requests.
 set(node_libraries torc_input torc_membership torc_placement torc_storage torc_rdb torc_node_proto
@@ -79,7 +80,7 @@ torc_unit(torcd)
 target_link_libraries(torcd PRIVATE torc_storage torc_rocks torc_node_proto torc_resp torc_shell torc_node torc_start)
 
 # The tool needs one source of the core. The tests link all of that.
-add_executable(torc ${line_sources} node/base/glob.cc)
+add_executable(torc ${line_sources} node/base/util/glob.cc)
 torc_unit(torc COLD)
 target_link_libraries(torc PRIVATE torc_ctl CLI11::CLI11)
 

@@ -14,7 +14,7 @@
 #include "daemon/ctl/files.h"
 #include "daemon/ctl/table.h"
 #include "daemon/ctl/wording.h"
-#include "storage/collection.h"
+#include "storage/types/collection.h"
 
 namespace torc::ctl {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "daemon/main/secrets.h"
 #include "daemon/main/settings.h"
-#include "daemon/node/base/env.h"
+#include "daemon/node/base/interface/env.h"
 #include "daemon/shell/clients/accounts.h"
 #include "daemon/shell/clients/tls_files.h"
 

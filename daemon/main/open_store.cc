@@ -12,10 +12,10 @@
 
 #include "daemon/node/epochs/durable_state.h"
 #include "daemon/node/identity/disk_doubt.h"
-#include "storage/batch_executor.h"
-#include "storage/key_codec.h"
-#include "storage/purge.h"
-#include "storage/remedy.h"
+#include "storage/engine/remedy.h"
+#include "storage/executor/batch_executor.h"
+#include "storage/keys/key_codec.h"
+#include "storage/partitions/purge.h"
 #include "storage/rocks/data_dir.h"
 #include "storage/upgrade/format_migration.h"
 

@@ -8,18 +8,18 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/condition_table.h"
-#include "daemon/node/base/disk_space.h"
-#include "daemon/node/base/env.h"
-#include "daemon/node/base/node_config.h"
-#include "daemon/node/base/node_metrics.h"
-#include "daemon/node/base/peer.pb.h"
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/condition_table.h"
+#include "daemon/node/base/interface/disk_space.h"
+#include "daemon/node/base/interface/env.h"
+#include "daemon/node/base/interface/node_config.h"
+#include "daemon/node/base/interface/node_metrics.h"
+#include "daemon/node/base/interface/request.h"
+#include "daemon/node/base/proto/peer.pb.h"
 #include "daemon/node/identity/identity.pb.h"
 #include "membership/address.h"
 #include "membership/instant.h"
 #include "membership/stream_loss.h"
-#include "storage/request.h"
+#include "storage/requests/request.h"
 
 namespace torc::node {
 

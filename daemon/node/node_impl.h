@@ -6,12 +6,12 @@
 #include <utility>
 #include <variant>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/disk_state.h"
-#include "daemon/node/base/health_state.h"
-#include "daemon/node/base/runtime.h"
-#include "daemon/node/base/time_state.h"
-#include "daemon/node/base/topology_hooks.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/shared/topology_hooks.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/disk_state.h"
+#include "daemon/node/base/state/health_state.h"
+#include "daemon/node/base/state/time_state.h"
 #include "daemon/node/blocking/waiters.h"
 #include "daemon/node/clients/client_desk.h"
 #include "daemon/node/clients/monitors.h"

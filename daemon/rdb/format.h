@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "storage/record.h"
+#include "storage/records/record.h"
 
 namespace torc::rdb {
 

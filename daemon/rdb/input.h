@@ -10,7 +10,7 @@
 #include <string_view>
 #include <utility>
 
-#include "storage/fixed_bytes.h"
+#include "storage/common/fixed_bytes.h"
 
 namespace torc::rdb {
 

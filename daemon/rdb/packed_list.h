@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "daemon/rdb/input.h"
-#include "storage/fixed_bytes.h"
+#include "storage/common/fixed_bytes.h"
 
 namespace torc::rdb {
 

@@ -6,7 +6,7 @@
 
 #include "daemon/rdb/format.h"
 #include "daemon/rdb/input.h"
-#include "storage/stream.h"
+#include "storage/types/stream.h"
 
 namespace torc::rdb {
 

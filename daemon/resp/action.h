@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
 #include "daemon/resp/command_counts.h"
 #include "daemon/resp/multi_key_command.h"
 #include "daemon/resp/pipeline.h"

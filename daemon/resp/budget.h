@@ -5,7 +5,7 @@
 
 #include <cstddef>
 
-#include "daemon/node/base/semaphore.h"
+#include "daemon/node/base/util/semaphore.h"
 
 namespace torc::resp {
 

@@ -7,7 +7,7 @@
 #include <optional>
 #include <variant>
 
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
 
 namespace torc::resp {
 

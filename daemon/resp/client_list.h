@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
 #include "daemon/resp/connection.h"
 
 namespace torc::resp {

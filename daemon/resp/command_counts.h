@@ -9,7 +9,7 @@
 #include <optional>
 #include <string_view>
 
-#include "daemon/node/base/latency.h"
+#include "daemon/node/base/util/latency.h"
 
 namespace torc::resp {
 

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
 #include "daemon/resp/client_names.h"
 #include "daemon/resp/session.h"
 #include "daemon/resp/transaction.h"

@@ -9,7 +9,7 @@
 #include <memory>
 #include <string>
 
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
 
 namespace torc::resp {
 

@@ -11,7 +11,7 @@
 #include "daemon/resp/call_step.h"
 #include "daemon/resp/connection.h"
 #include "daemon/resp/step_answer.h"
-#include "storage/collection.h"
+#include "storage/types/collection.h"
 
 namespace torc::resp {
 namespace {

@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
 #include "daemon/resp/command_counts.h"
 #include "daemon/resp/rendering.h"
 #include "daemon/resp/wire.h"

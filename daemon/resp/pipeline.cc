@@ -6,7 +6,7 @@
 #include <utility>
 #include <variant>
 
-#include "daemon/node/base/node_config.h"
+#include "daemon/node/base/interface/node_config.h"
 #include "daemon/node/values/steps.h"
 #include "daemon/resp/call_step.h"
 #include "daemon/resp/command_timer.h"

@@ -16,7 +16,7 @@
 #include <variant>
 #include <vector>
 
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
 #include "daemon/resp/burst.h"
 #include "daemon/resp/message_queue.h"
 #include "daemon/resp/rendering.h"

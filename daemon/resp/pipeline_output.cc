@@ -4,7 +4,7 @@
 #include <utility>
 #include <variant>
 
-#include "daemon/node/base/node_config.h"
+#include "daemon/node/base/interface/node_config.h"
 #include "daemon/resp/command_timer.h"
 #include "daemon/resp/pipeline.h"
 

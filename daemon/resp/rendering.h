@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
 #include "daemon/node/values/command_table.h"
 #include "daemon/resp/wire.h"
 

@@ -4,7 +4,7 @@
 #include <variant>
 #include <vector>
 
-#include "daemon/node/base/node_config.h"
+#include "daemon/node/base/interface/node_config.h"
 #include "daemon/node/values/script_record.h"
 
 namespace torc::resp {

@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <string>
 
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
 #include "daemon/resp/budget.h"
 
 namespace torc::resp {

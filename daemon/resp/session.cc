@@ -4,7 +4,7 @@
 #include <map>
 #include <utility>
 
-#include "daemon/node/base/node_config.h"
+#include "daemon/node/base/interface/node_config.h"
 #include "daemon/resp/action.h"
 #include "daemon/resp/audit.h"
 #include "daemon/resp/backlog.h"

@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
 #include "daemon/resp/budget.h"
 #include "daemon/resp/command_counts.h"
 #include "daemon/resp/slow_log.h"

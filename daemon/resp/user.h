@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/glob.h"
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
+#include "daemon/node/base/util/glob.h"
 
 namespace torc::resp {
 

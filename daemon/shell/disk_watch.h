@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <utility>
 
-#include "daemon/node/base/disk_space.h"
+#include "daemon/node/base/interface/disk_space.h"
 #include "daemon/shell/storage_queue.h"
 
 namespace torc::shell {

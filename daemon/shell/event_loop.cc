@@ -8,8 +8,8 @@
 #include <csignal>
 #include <cstdlib>
 
-#include "daemon/node/base/disk_space.h"
-#include "daemon/node/base/key_hash.h"
+#include "daemon/node/base/interface/disk_space.h"
+#include "daemon/node/base/util/key_hash.h"
 #include "daemon/node/values/waiter.h"
 #include "daemon/resp/commands.h"
 #include "daemon/shell/stop_signals.h"

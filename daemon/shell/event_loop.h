@@ -17,7 +17,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/env.h"
+#include "daemon/node/base/interface/env.h"
 #include "daemon/node/node.h"
 #include "daemon/shell/clients/client_pool.h"
 #include "daemon/shell/clocks.h"
@@ -36,7 +36,7 @@
 #include "daemon/shell/wake.h"
 #include "membership/address.h"
 #include "membership/instant.h"
-#include "storage/batch_executor.h"
+#include "storage/executor/batch_executor.h"
 
 namespace torc::shell {
 

@@ -4,7 +4,7 @@
 #include <optional>
 #include <variant>
 
-#include "storage/key_codec.h"
+#include "storage/keys/key_codec.h"
 
 namespace torc::shell {
 namespace {

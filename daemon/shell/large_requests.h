@@ -4,8 +4,8 @@
 
 #include <vector>
 
-#include "storage/batch_executor.h"
-#include "storage/request.h"
+#include "storage/executor/batch_executor.h"
+#include "storage/requests/request.h"
 
 namespace torc::shell {
 

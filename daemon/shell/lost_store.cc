@@ -13,7 +13,7 @@
 #include <system_error>
 #include <utility>
 
-#include "daemon/node/base/disk_space.h"
+#include "daemon/node/base/interface/disk_space.h"
 #include "daemon/shell/text_file.h"
 #include "storage/rocks/data_dir.h"
 

@@ -17,7 +17,7 @@
 
 #include "daemon/node/identity/identity.pb.h"
 #include "membership/instant.h"
-#include "storage/status.h"
+#include "storage/common/status.h"
 
 namespace torc::shell {
 

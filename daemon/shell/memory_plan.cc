@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cassert>
 
-#include "storage/batch_executor.h"
+#include "storage/executor/batch_executor.h"
 
 namespace torc::shell {
 namespace {

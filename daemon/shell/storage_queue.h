@@ -20,10 +20,10 @@
 #include <thread>
 #include <vector>
 
-#include "daemon/node/base/latency.h"
+#include "daemon/node/base/util/latency.h"
 #include "daemon/shell/purge_pace.h"
-#include "storage/batch_executor.h"
-#include "storage/request.h"
+#include "storage/executor/batch_executor.h"
+#include "storage/requests/request.h"
 
 namespace torc::shell {
 

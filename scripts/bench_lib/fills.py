@@ -46,7 +46,7 @@ def send_large(command: bytes, connection: Connection) -> None:
 
 @functools.cache
 def in_stored_order(count: int) -> list[int]:
-    """The numbers of the names e:@k, by the hash that orders a hash or set in torc (storage/tree/layout.cc). In any other order
+    """The numbers of the names e:@k, by the hash that orders a hash or set in torc (storage/types/tree_layout.cc). In any other order
     nearly each element of millions would cost a page of its own, and the filling take an hour."""
     xxh3 = ctypes.CDLL("libxxhash.so.0").XXH3_64bits
     xxh3.restype = ctypes.c_uint64

@@ -10,7 +10,7 @@
 #include <thread>
 #include <utility>
 
-#include "storage/engine.h"
+#include "storage/engine/engine.h"
 
 namespace torc::storage {
 namespace {

@@ -5,7 +5,7 @@
 #include <map>
 #include <memory>
 
-#include "storage/reconcile.h"
+#include "storage/records/reconcile.h"
 #include "storage/recovery/table_footer.h"
 #include "storage/rocks/rocks_status.h"
 #include "storage/rocks/store_files.h"

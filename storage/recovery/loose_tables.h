@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "storage/engine.h"
+#include "storage/engine/engine.h"
 
 namespace rocksdb {
 class SstFileReader;

@@ -7,8 +7,8 @@
 
 #include <filesystem>
 
+#include "storage/common/status.h"
 #include "storage/recovery/synced_mark.h"
-#include "storage/status.h"
 
 namespace torc::storage {
 

@@ -1,6 +1,6 @@
 #include "storage/recovery/store_opening.h"
 
-#include "storage/engine.h"
+#include "storage/engine/engine.h"
 #include "storage/rocks/data_dir.h"
 #include "storage/rocks/rocks_open.h"
 #include "storage/rocks/rocks_status.h"

@@ -12,9 +12,9 @@
 #include <string>
 #include <vector>
 
+#include "storage/common/status.h"
 #include "storage/recovery/log_holes.h"
 #include "storage/recovery/verdict.h"
-#include "storage/status.h"
 
 namespace torc::storage {
 

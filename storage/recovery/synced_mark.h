@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-#include "storage/status.h"
+#include "storage/common/status.h"
 
 namespace torc::storage {
 

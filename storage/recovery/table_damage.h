@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "storage/status.h"
+#include "storage/common/status.h"
 
 namespace torc::storage {
 

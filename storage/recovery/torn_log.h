@@ -8,7 +8,7 @@
 #include <atomic>
 #include <cstdint>
 
-#include "storage/status.h"
+#include "storage/common/status.h"
 
 namespace torc::storage {
 

@@ -8,7 +8,7 @@
 #include <set>
 #include <utility>
 
-#include "storage/engine.h"
+#include "storage/engine/engine.h"
 #include "storage/recovery/log_holes.h"
 #include "storage/recovery/log_stamp.h"
 #include "storage/recovery/manifest.h"

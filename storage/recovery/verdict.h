@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "storage/remedy.h"
-#include "storage/status.h"
+#include "storage/common/status.h"
+#include "storage/engine/remedy.h"
 
 namespace rocksdb {
 struct Options;

@@ -7,7 +7,7 @@
 #include <atomic>
 #include <mutex>
 
-#include "storage/engine.h"
+#include "storage/engine/engine.h"
 
 namespace torc::storage {
 

@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "storage/engine.h"
+#include "storage/engine/engine.h"
 
 namespace torc::storage {
 

@@ -10,9 +10,9 @@
 #include <memory>
 #include <string>
 
-#include "storage/backup.h"
-#include "storage/engine.h"
-#include "storage/status.h"
+#include "storage/common/status.h"
+#include "storage/engine/backup.h"
+#include "storage/engine/engine.h"
 
 namespace torc::storage {
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "storage/status.h"
+#include "storage/common/status.h"
 
 namespace torc::storage {
 

@@ -7,7 +7,7 @@
 #include <cassert>
 #include <filesystem>
 
-#include "storage/key_codec.h"
+#include "storage/keys/key_codec.h"
 #include "storage/recovery/log_holes.h"
 #include "storage/recovery/log_stamp.h"
 #include "storage/recovery/manifest.h"

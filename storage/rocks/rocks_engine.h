@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "storage/engine.h"
+#include "storage/engine/engine.h"
 #include "storage/recovery/verdict.h"
 
 namespace torc::storage {

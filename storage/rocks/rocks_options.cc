@@ -10,7 +10,7 @@
 #include <memory>
 #include <utility>
 
-#include "storage/key_codec.h"
+#include "storage/keys/key_codec.h"
 #include "storage/recovery/bad_sectors.h"
 #include "storage/recovery/table_footer.h"
 #include "storage/rocks/hash_memtable.h"

@@ -11,7 +11,7 @@
 #include <string>
 #include <string_view>
 
-#include "storage/engine.h"
+#include "storage/engine/engine.h"
 
 namespace torc::storage {
 

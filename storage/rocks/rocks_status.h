@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include "storage/status.h"
+#include "storage/common/status.h"
 
 namespace torc::storage {
 

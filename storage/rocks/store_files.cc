@@ -9,7 +9,7 @@
 #include <fstream>
 #include <memory>
 
-#include "storage/engine.h"
+#include "storage/engine/engine.h"
 #include "storage/rocks/data_dir.h"
 
 namespace torc::storage {

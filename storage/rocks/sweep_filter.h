@@ -7,7 +7,7 @@
 #include <memory>
 #include <mutex>
 
-#include "storage/sweeper.h"
+#include "storage/engine/sweeper.h"
 
 namespace torc::storage {
 

@@ -12,7 +12,7 @@
 #include <new>
 #include <ranges>
 
-#include "storage/key_codec.h"
+#include "storage/keys/key_codec.h"
 
 namespace torc::storage {
 namespace {

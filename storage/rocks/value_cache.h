@@ -22,7 +22,7 @@
 #include <string_view>
 #include <vector>
 
-#include "storage/engine.h"
+#include "storage/engine/engine.h"
 
 namespace torc::storage {
 

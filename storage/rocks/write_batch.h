@@ -6,7 +6,7 @@
 
 #include <span>
 
-#include "storage/engine.h"
+#include "storage/engine/engine.h"
 
 namespace torc::storage {
 

@@ -9,9 +9,9 @@
 #include <numeric>
 #include <utility>
 
+#include "storage/common/varint.h"
 #include "storage/tree/node.h"
 #include "storage/tree/pages.h"
-#include "storage/varint.h"
 
 namespace torc::storage {
 namespace tree {

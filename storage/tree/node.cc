@@ -3,9 +3,9 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "storage/fixed_bytes.h"
+#include "storage/common/fixed_bytes.h"
+#include "storage/common/varint.h"
 #include "storage/tree/pages.h"
-#include "storage/varint.h"
 
 namespace torc::storage {
 namespace {

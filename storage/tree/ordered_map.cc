@@ -4,7 +4,7 @@
 #include <cassert>
 #include <utility>
 
-#include "storage/varint.h"
+#include "storage/common/varint.h"
 
 namespace torc::storage::tree {
 namespace {

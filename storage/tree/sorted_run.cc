@@ -5,8 +5,8 @@
 #include <cstring>
 #include <utility>
 
-#include "storage/fixed_bytes.h"
-#include "storage/varint.h"
+#include "storage/common/fixed_bytes.h"
+#include "storage/common/varint.h"
 
 namespace torc::storage::tree {
 namespace {

@@ -11,11 +11,11 @@
 #include <utility>
 #include <vector>
 
-#include "storage/fixed_bytes.h"
-#include "storage/hlc.h"
-#include "storage/key_codec.h"
-#include "storage/reconcile.h"
-#include "storage/record.pb.h"
+#include "storage/common/fixed_bytes.h"
+#include "storage/common/hlc.h"
+#include "storage/keys/key_codec.h"
+#include "storage/records/reconcile.h"
+#include "storage/records/record.pb.h"
 #include "storage/rocks/checkpoint_reader.h"
 #include "storage/rocks/data_dir.h"
 #include "storage/rocks/rocks_engine.h"

@@ -7,7 +7,7 @@
 #include <filesystem>
 #include <functional>
 
-#include "storage/status.h"
+#include "storage/common/status.h"
 
 namespace torc::storage {
 

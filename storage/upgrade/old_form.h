@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "storage/version.h"
+#include "storage/common/version.h"
 
 namespace torc::storage {
 

@@ -4,8 +4,8 @@
 #include <tuple>
 #include <utility>
 
-#include "storage/key_codec.h"
-#include "storage/reconcile.h"
+#include "storage/keys/key_codec.h"
+#include "storage/records/reconcile.h"
 #include "storage/upgrade/old_record.pb.h"
 
 namespace torc::storage {

@@ -4,8 +4,8 @@
 #include <tuple>
 #include <utility>
 
+#include "storage/common/varint.h"
 #include "storage/upgrade/old_record.pb.h"
-#include "storage/varint.h"
 
 namespace torc::storage {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "storage/causal.h"
-#include "storage/record.h"
+#include "storage/records/causal.h"
+#include "storage/records/record.h"
 
 namespace torc::storage {
 

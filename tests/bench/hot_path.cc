@@ -16,10 +16,10 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/frame.h"
+#include "daemon/node/base/messages/frame.h"
 #include "daemon/node/node.h"
 #include "daemon/resp/session.h"
-#include "storage/batch_executor.h"
+#include "storage/executor/batch_executor.h"
 #include "storage/rocks/rocks_engine.h"
 
 namespace {

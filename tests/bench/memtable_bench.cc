@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "storage/key_codec.h"
+#include "storage/keys/key_codec.h"
 #include "storage/rocks/hash_memtable.h"
 #include "storage/rocks/rocks_open.h"
 #include "storage/rocks/rocks_options.h"

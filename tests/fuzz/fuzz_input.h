@@ -12,7 +12,7 @@
 
 #include <xxhash.h>
 
-#include "daemon/node/base/frame.h"
+#include "daemon/node/base/messages/frame.h"
 #include "membership/instant.h"
 
 namespace torc::fuzz {

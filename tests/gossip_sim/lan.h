@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/env.h"
+#include "daemon/node/base/interface/env.h"
 #include "membership/stream_loss.h"
 #include "tests/sim/event_queue.h"
 #include "tests/sim/random.h"

@@ -6,7 +6,7 @@
 #include <map>
 #include <utility>
 
-#include "daemon/node/base/frame.h"
+#include "daemon/node/base/messages/frame.h"
 #include "membership/rumor.h"
 
 namespace torc::sim {

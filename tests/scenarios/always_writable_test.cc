@@ -4,8 +4,8 @@
 #include <ranges>
 #include <tuple>
 
-#include "storage/causal.h"
-#include "storage/key_codec.h"
+#include "storage/keys/key_codec.h"
+#include "storage/records/causal.h"
 #include "tests/scenarios/causal_story.h"
 #include "tests/scenarios/step_requests.h"
 

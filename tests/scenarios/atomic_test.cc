@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "daemon/resp/transaction.h"
-#include "storage/key_codec.h"
+#include "storage/keys/key_codec.h"
 #include "tests/scenarios/step_requests.h"
 
 namespace torc::sim::atomic_test {

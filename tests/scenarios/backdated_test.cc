@@ -4,7 +4,7 @@
 #include <set>
 #include <string>
 
-#include "storage/hlc.h"
+#include "storage/common/hlc.h"
 #include "tests/scenarios/step_requests.h"
 
 namespace torc::sim::backdated_test {

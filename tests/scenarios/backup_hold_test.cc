@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "daemon/ctl/backup/stored_keys.h"
-#include "storage/key_codec.h"
-#include "storage/reconcile.h"
+#include "storage/keys/key_codec.h"
+#include "storage/records/reconcile.h"
 #include "tests/scenarios/story.h"
 #include "tests/sim/calls.h"
 

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "storage/hlc.h"
+#include "storage/common/hlc.h"
 #include "tests/scenarios/expiry_story.h"
 
 namespace torc::sim::clock_test {

@@ -7,7 +7,7 @@
 #include <variant>
 #include <vector>
 
-#include "storage/record.h"
+#include "storage/records/record.h"
 #include "tests/scenarios/story.h"
 
 namespace torc::sim::cluster_test {

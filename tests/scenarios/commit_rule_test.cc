@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "storage/intent.h"
-#include "storage/placed_keys.h"
+#include "storage/keys/placed_keys.h"
+#include "storage/transactions/intent.h"
 #include "tests/scenarios/transaction_story.h"
 #include "tests/sim/copies.h"
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "storage/record.h"
+#include "storage/records/record.h"
 #include "tests/sim/crash_engine.h"
 #include "tests/sim/event_queue.h"
 #include "tests/sim/random.h"

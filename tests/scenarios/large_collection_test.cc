@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <string>
 
-#include "storage/placed_keys.h"
+#include "storage/keys/placed_keys.h"
 #include "storage/tree/node.h"
 #include "tests/scenarios/write_story.h"
 #include "tests/sim/copies.h"

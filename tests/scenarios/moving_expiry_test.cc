@@ -4,9 +4,9 @@
 #include <initializer_list>
 #include <string>
 
-#include "daemon/node/base/durable_counter.h"
+#include "daemon/node/base/util/durable_counter.h"
 #include "daemon/node/time/expiry_clock.h"
-#include "storage/key_codec.h"
+#include "storage/keys/key_codec.h"
 #include "tests/scenarios/expiry_story.h"
 #include "tests/scenarios/move_story.h"
 

@@ -1,5 +1,5 @@
-// Stories of deleted values that come back without a rule of purging (base/purge_fence.h). That of
-// equal-garbage is in repair_test.cc.
+// Stories of deleted values that come back without a rule of purging (base/shared/purge_fence.h).
+// That of equal-garbage is in repair_test.cc.
 #include <doctest/doctest.h>
 
 #include <algorithm>

@@ -211,7 +211,7 @@ TEST_CASE("purge: nothing goes while an owner is away, and its old values stay g
   for (const std::string& key : story.keys) CHECK(story.read(2, key) == "(nothing)");
 }
 
-// Wrong answers with and without a rule of purging (base/rules.h).
+// Wrong answers with and without a rule of purging (base/interface/rules.h).
 void check_needed(node::Rule rule, size_t (*story)(node::RuleSet)) {
   CHECK(story({}) == 0);
   CHECK(story(node::RuleSet::all_but(rule)) > 0);

@@ -1,4 +1,4 @@
-// Compares the rules in base/rules.h with the simulator's names and with the stories.
+// Compares the rules in base/interface/rules.h with the simulator's names and with the stories.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -28,7 +28,7 @@ std::vector<std::string> lines_of(const std::filesystem::path& path) {
 // As "kCloseFirst", in their order.
 std::vector<std::string> enumerators() {
   std::vector<std::string> names;
-  for (const std::string& line : lines_of(kSources / "daemon/node/base/rules.h")) {
+  for (const std::string& line : lines_of(kSources / "daemon/node/base/interface/rules.h")) {
     if (line.starts_with("  k")) names.push_back(line.substr(2, line.find(',') - 2));
   }
   REQUIRE(names.size() == node::kRules);

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "storage/key_codec.h"
-#include "storage/record.h"
+#include "storage/keys/key_codec.h"
+#include "storage/records/record.h"
 #include "tests/scenarios/expiry_story.h"
 #include "tests/sim/copies.h"
 

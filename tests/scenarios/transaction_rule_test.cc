@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "storage/placed_keys.h"
+#include "storage/keys/placed_keys.h"
 #include "tests/scenarios/transaction_story.h"
 
 namespace torc::sim::transaction_rule_test {

@@ -4,8 +4,8 @@
 #include <memory>
 #include <string>
 
-#include "storage/decision.h"
-#include "storage/placed_keys.h"
+#include "storage/keys/placed_keys.h"
+#include "storage/transactions/decision.h"
 #include "storage/upgrade/old_record.pb.h"
 #include "tests/scenarios/step_requests.h"
 #include "tests/scenarios/write_story.h"

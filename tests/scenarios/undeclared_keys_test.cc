@@ -4,7 +4,7 @@
 #include <set>
 #include <string>
 
-#include "storage/key_codec.h"
+#include "storage/keys/key_codec.h"
 #include "tests/scenarios/step_requests.h"
 
 namespace torc::sim::undeclared_keys_test {

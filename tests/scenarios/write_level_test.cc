@@ -1,8 +1,8 @@
 // Commands that read a key and change it, at other levels than a majority.
 #include <string>
 
-#include "storage/key_codec.h"
-#include "storage/record.h"
+#include "storage/keys/key_codec.h"
+#include "storage/records/record.h"
 #include "tests/scenarios/step_requests.h"
 
 namespace torc::sim::write_level_test {

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "storage/hlc.h"
+#include "storage/common/hlc.h"
 #include "tests/scenarios/move_story.h"
 #include "tests/scenarios/write_story.h"
 

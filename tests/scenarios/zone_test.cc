@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "daemon/node/epochs/durable_state.h"
-#include "storage/key_codec.h"
+#include "storage/keys/key_codec.h"
 #include "tests/scenarios/move_story.h"
 
 namespace torc::sim::zone_test {

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
 #include "tests/sim/calls.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/linear_history.h"

@@ -6,11 +6,11 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
 #include "daemon/node/values/command_table.h"
 #include "daemon/node/values/script_record.h"
 #include "daemon/node/values/steps.h"
-#include "storage/collection.h"
+#include "storage/types/collection.h"
 
 namespace torc::sim {
 

@@ -3,8 +3,8 @@
 #include <optional>
 #include <utility>
 
-#include "storage/causal.h"
-#include "storage/record.h"
+#include "storage/records/causal.h"
+#include "storage/records/record.h"
 
 namespace torc::sim {
 namespace {

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
 #include "tests/sim/causal_history.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/random.h"

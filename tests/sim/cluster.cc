@@ -5,7 +5,7 @@
 
 #include "daemon/node/epochs/durable_state.h"
 #include "daemon/node/operators/change_desk.h"
-#include "storage/key_codec.h"
+#include "storage/keys/key_codec.h"
 
 namespace torc::sim {
 

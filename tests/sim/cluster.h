@@ -14,9 +14,9 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/cluster_view.h"
-#include "daemon/node/base/node_config.h"
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/node_config.h"
+#include "daemon/node/base/interface/request.h"
+#include "daemon/node/base/state/cluster_view.h"
 #include "tests/sim/event_queue.h"
 #include "tests/sim/network.h"
 #include "tests/sim/random.h"

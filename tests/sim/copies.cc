@@ -3,11 +3,11 @@
 #include <map>
 #include <optional>
 
-#include "daemon/node/base/text.h"
-#include "storage/garbage.h"
-#include "storage/key_codec.h"
-#include "storage/placed_keys.h"
-#include "storage/record.h"
+#include "daemon/node/base/util/text.h"
+#include "storage/keys/key_codec.h"
+#include "storage/keys/placed_keys.h"
+#include "storage/records/garbage.h"
+#include "storage/records/record.h"
 #include "storage/tree/pages.h"
 
 namespace torc::sim {

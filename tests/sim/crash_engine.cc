@@ -4,7 +4,7 @@
 #include <ranges>
 #include <utility>
 
-#include "storage/sweeper.h"
+#include "storage/engine/sweeper.h"
 
 namespace torc::sim {
 

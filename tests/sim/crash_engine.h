@@ -11,8 +11,8 @@
 #include <string_view>
 #include <vector>
 
-#include "storage/engine.h"
-#include "storage/memory_engine.h"
+#include "storage/engine/engine.h"
+#include "storage/engine/memory_engine.h"
 
 namespace torc::sim {
 

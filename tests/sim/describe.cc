@@ -3,8 +3,8 @@
 #include <array>
 #include <utility>
 
-#include "daemon/node/base/text.h"
-#include "storage/causal.h"
+#include "daemon/node/base/util/text.h"
+#include "storage/records/causal.h"
 #include "tests/sim/entries.h"
 
 namespace torc::sim {

@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "daemon/node/base/peer.pb.h"
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
+#include "daemon/node/base/proto/peer.pb.h"
 
 namespace torc::sim {
 

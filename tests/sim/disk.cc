@@ -6,8 +6,8 @@
 #include <span>
 #include <utility>
 
-#include "storage/key_codec.h"
-#include "storage/record.pb.h"
+#include "storage/keys/key_codec.h"
+#include "storage/records/record.pb.h"
 
 namespace torc::sim {
 

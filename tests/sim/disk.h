@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "storage/batch_executor.h"
-#include "storage/request.h"
+#include "storage/executor/batch_executor.h"
+#include "storage/requests/request.h"
 #include "tests/sim/crash_engine.h"
 #include "tests/sim/event_queue.h"
 #include "tests/sim/random.h"

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "storage/databases.h"
+#include "storage/keys/databases.h"
 
 namespace torc::sim {
 namespace {

@@ -13,7 +13,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "storage/version.h"
+#include "storage/common/version.h"
 
 namespace torc::sim {
 

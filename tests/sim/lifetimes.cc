@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "storage/record.h"
+#include "storage/records/record.h"
 #include "tests/sim/faults.h"
 
 namespace torc::sim {

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <unordered_map>
 
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
 #include "tests/sim/cluster.h"
 
 namespace torc::sim {

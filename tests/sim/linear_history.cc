@@ -4,7 +4,7 @@
 #include <cstdio>
 #include <utility>
 
-#include "daemon/node/base/text.h"
+#include "daemon/node/base/util/text.h"
 #include "tests/sim/calls.h"
 #include "tests/sim/linear_search.h"
 

@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/env.h"
+#include "daemon/node/base/interface/env.h"
 #include "membership/address.h"
 #include "membership/stream_loss.h"
 #include "tests/sim/event_queue.h"

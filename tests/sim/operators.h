@@ -10,7 +10,7 @@
 #include <optional>
 #include <string>
 
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/random.h"
 

@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "daemon/node/base/text.h"
+#include "daemon/node/base/util/text.h"
 #include "daemon/node/values/reply.h"
 
 namespace torc::sim {

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "daemon/node/base/rules.h"
+#include "daemon/node/base/interface/rules.h"
 #include "tests/sim/simulation.h"
 
 namespace torc::sim {

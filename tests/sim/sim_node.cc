@@ -6,12 +6,12 @@
 #include <utility>
 #include <variant>
 
-#include "daemon/node/base/durable_counter.h"
-#include "daemon/node/base/frame.h"
+#include "daemon/node/base/messages/frame.h"
+#include "daemon/node/base/util/durable_counter.h"
 #include "daemon/node/epochs/durable_state.h"
 #include "daemon/resp/call_step.h"
-#include "storage/key_codec.h"
-#include "storage/record.h"
+#include "storage/keys/key_codec.h"
+#include "storage/records/record.h"
 #include "tests/sim/calls.h"
 #include "tests/sim/describe.h"
 #include "tests/sim/entries.h"

@@ -14,8 +14,8 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/batch_entries.h"
-#include "daemon/node/base/env.h"
+#include "daemon/node/base/interface/env.h"
+#include "daemon/node/base/messages/batch_entries.h"
 #include "daemon/node/node.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/event_queue.h"

@@ -4,9 +4,9 @@
 #include <tuple>
 #include <utility>
 
-#include "storage/open_transactions.h"
-#include "storage/placed_keys.h"
-#include "storage/reconcile.h"
+#include "storage/keys/placed_keys.h"
+#include "storage/records/reconcile.h"
+#include "storage/transactions/open_transactions.h"
 
 namespace torc::sim {
 namespace {

@@ -5,7 +5,7 @@
 #include <optional>
 #include <utility>
 
-#include "storage/record.h"
+#include "storage/records/record.h"
 #include "tests/sim/calls.h"
 
 namespace torc::sim {

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/history.h"
 #include "tests/sim/lifetimes.h"

@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
-#include "storage/reconcile.h"
-#include "storage/record.h"
+#include "storage/records/reconcile.h"
+#include "storage/records/record.h"
 
 namespace torc::storage {
 

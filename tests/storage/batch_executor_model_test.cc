@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <map>
 
-#include "storage/batch_executor.h"
-#include "storage/reconcile.h"
+#include "storage/executor/batch_executor.h"
+#include "storage/records/reconcile.h"
 #include "tests/storage/any_record.h"
 #include "tests/storage/counting.h"
 #include "tests/storage/faulty_engine.h"

@@ -1,10 +1,10 @@
-#include "storage/batch_executor.h"
+#include "storage/executor/batch_executor.h"
 
 #include <doctest/doctest.h>
 
-#include "storage/key_codec.h"
-#include "storage/record.h"
-#include "storage/record.pb.h"
+#include "storage/keys/key_codec.h"
+#include "storage/records/record.h"
+#include "storage/records/record.pb.h"
 #include "tests/storage/counting.h"
 #include "tests/storage/faulty_engine.h"
 

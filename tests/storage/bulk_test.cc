@@ -1,12 +1,12 @@
 // Requests that move whole partitions, as BatchExecutor runs them between the others.
-#include "storage/bulk.h"
+#include "storage/partitions/bulk.h"
 
 #include <doctest/doctest.h>
 
-#include "storage/batch_executor.h"
-#include "storage/key_codec.h"
-#include "storage/purge.h"
-#include "storage/record.h"
+#include "storage/executor/batch_executor.h"
+#include "storage/keys/key_codec.h"
+#include "storage/partitions/purge.h"
+#include "storage/records/record.h"
 #include "tests/storage/counting.h"
 #include "tests/storage/faulty_engine.h"
 #include "tests/storage/purging.h"

@@ -1,7 +1,7 @@
 #include <doctest/doctest.h>
 
-#include "storage/batch_executor.h"
-#include "storage/record.h"
+#include "storage/executor/batch_executor.h"
+#include "storage/records/record.h"
 #include "storage/rocks/rocks_engine.h"
 #include "tests/storage/temp_dir.h"
 

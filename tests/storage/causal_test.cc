@@ -1,4 +1,4 @@
-#include "storage/causal.h"
+#include "storage/records/causal.h"
 
 #include <doctest/doctest.h>
 #include <rapidcheck.h>
@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "storage/reconcile.h"
+#include "storage/records/reconcile.h"
 #include "storage/upgrade/old_record.h"
 #include "tests/storage/any_record.h"
 

@@ -1,10 +1,10 @@
-#include "storage/collection.h"
+#include "storage/types/collection.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 
-#include "storage/garbage.h"
+#include "storage/records/garbage.h"
 
 namespace torc::storage::collection_test {
 namespace {

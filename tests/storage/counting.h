@@ -5,7 +5,7 @@
 #include <numeric>
 #include <vector>
 
-#include "storage/batch_executor.h"
+#include "storage/executor/batch_executor.h"
 
 namespace torc::storage {
 

@@ -1,8 +1,8 @@
 // The disk mark in the results of a BatchExecutor.
 #include <doctest/doctest.h>
 
-#include "storage/batch_executor.h"
-#include "storage/memory_engine.h"
+#include "storage/engine/memory_engine.h"
+#include "storage/executor/batch_executor.h"
 #include "tests/storage/faulty_engine.h"
 
 namespace torc::storage::disk_mark_test {

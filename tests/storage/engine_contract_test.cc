@@ -4,7 +4,7 @@
 
 #include <map>
 
-#include "storage/memory_engine.h"
+#include "storage/engine/memory_engine.h"
 #include "storage/rocks/rocks_engine.h"
 #include "tests/storage/temp_dir.h"
 

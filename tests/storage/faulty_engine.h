@@ -4,7 +4,7 @@
 
 #include <set>
 
-#include "storage/memory_engine.h"
+#include "storage/engine/memory_engine.h"
 
 namespace torc::storage {
 

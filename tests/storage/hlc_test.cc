@@ -1,4 +1,4 @@
-#include "storage/hlc.h"
+#include "storage/common/hlc.h"
 
 #include <doctest/doctest.h>
 #include <rapidcheck.h>

@@ -1,12 +1,12 @@
-#include "storage/intent.h"
+#include "storage/transactions/intent.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 
-#include "storage/garbage.h"
-#include "storage/placed_keys.h"
-#include "storage/reconcile.h"
+#include "storage/keys/placed_keys.h"
+#include "storage/records/garbage.h"
+#include "storage/records/reconcile.h"
 #include "storage/upgrade/old_lock.h"
 #include "storage/upgrade/old_record.pb.h"
 

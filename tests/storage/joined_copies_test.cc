@@ -1,4 +1,4 @@
-#include "storage/joined_copies.h"
+#include "storage/partitions/joined_copies.h"
 
 #include <doctest/doctest.h>
 
@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "storage/key_codec.h"
-#include "storage/memory_engine.h"
-#include "storage/purge.h"
-#include "storage/stored_number.h"
+#include "storage/engine/memory_engine.h"
+#include "storage/engine/stored_number.h"
+#include "storage/keys/key_codec.h"
+#include "storage/partitions/purge.h"
 
 namespace torc::storage::joined_copies_test {
 namespace {

@@ -1,4 +1,4 @@
-#include "storage/key_codec.h"
+#include "storage/keys/key_codec.h"
 
 #include <doctest/doctest.h>
 #include <rapidcheck.h>

@@ -1,4 +1,4 @@
-#include "storage/key_count.h"
+#include "storage/partitions/key_count.h"
 
 #include <doctest/doctest.h>
 
@@ -8,10 +8,10 @@
 #include <string>
 #include <vector>
 
-#include "storage/causal.h"
-#include "storage/key_codec.h"
-#include "storage/memory_engine.h"
-#include "storage/record.h"
+#include "storage/engine/memory_engine.h"
+#include "storage/keys/key_codec.h"
+#include "storage/records/causal.h"
+#include "storage/records/record.h"
 
 namespace torc::storage::key_count_test {
 namespace {

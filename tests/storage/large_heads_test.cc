@@ -2,9 +2,9 @@
 #include <doctest/doctest.h>
 #include <rapidcheck.h>
 
-#include "storage/batch_executor.h"
-#include "storage/causal.h"
-#include "storage/key_codec.h"
+#include "storage/executor/batch_executor.h"
+#include "storage/keys/key_codec.h"
+#include "storage/records/causal.h"
 #include "tests/storage/any_record.h"
 #include "tests/storage/faulty_engine.h"
 #include "tests/storage/purging.h"

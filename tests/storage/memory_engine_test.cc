@@ -1,4 +1,4 @@
-#include "storage/memory_engine.h"
+#include "storage/engine/memory_engine.h"
 
 #include <doctest/doctest.h>
 #include <rapidcheck.h>

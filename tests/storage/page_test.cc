@@ -1,14 +1,14 @@
-#include "storage/page.h"
+#include "storage/partitions/page.h"
 
 #include <doctest/doctest.h>
 
 #include <algorithm>
 #include <set>
 
-#include "storage/key_codec.h"
-#include "storage/memory_engine.h"
-#include "storage/placed_keys.h"
-#include "storage/record.h"
+#include "storage/engine/memory_engine.h"
+#include "storage/keys/key_codec.h"
+#include "storage/keys/placed_keys.h"
+#include "storage/records/record.h"
 #include "tests/storage/same_position.h"
 
 namespace torc::storage::page_test {

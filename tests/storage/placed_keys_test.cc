@@ -1,4 +1,4 @@
-#include "storage/placed_keys.h"
+#include "storage/keys/placed_keys.h"
 
 #include <doctest/doctest.h>
 

@@ -3,12 +3,12 @@
 #include <string>
 #include <vector>
 
-#include "storage/batch_executor.h"
-#include "storage/causal.h"
-#include "storage/key_codec.h"
-#include "storage/memory_engine.h"
-#include "storage/reconcile.h"
-#include "storage/record.h"
+#include "storage/engine/memory_engine.h"
+#include "storage/executor/batch_executor.h"
+#include "storage/keys/key_codec.h"
+#include "storage/records/causal.h"
+#include "storage/records/reconcile.h"
+#include "storage/records/record.h"
 #include "storage/upgrade/old_record.h"
 #include "tests/storage/counting.h"
 #include "tests/storage/purging.h"

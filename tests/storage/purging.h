@@ -6,8 +6,8 @@
 #include <cstdint>
 #include <vector>
 
-#include "storage/batch_executor.h"
-#include "storage/key_codec.h"
+#include "storage/executor/batch_executor.h"
+#include "storage/keys/key_codec.h"
 
 namespace torc::storage {
 

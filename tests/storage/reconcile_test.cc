@@ -1,4 +1,4 @@
-#include "storage/reconcile.h"
+#include "storage/records/reconcile.h"
 
 #include <doctest/doctest.h>
 #include <rapidcheck.h>

@@ -1,4 +1,4 @@
-#include "storage/record_block.h"
+#include "storage/requests/record_block.h"
 
 #include <doctest/doctest.h>
 #include <rapidcheck.h>

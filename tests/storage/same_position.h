@@ -1,4 +1,4 @@
-// Keys that somebody chose because they share a position (storage/key_codec.h). Pure.
+// Keys that somebody chose because they share a position (storage/keys/key_codec.h). Pure.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-#include "storage/stream.h"
+#include "storage/types/stream.h"
 
 #include <doctest/doctest.h>
 
@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "storage/collection.h"
 #include "storage/tree/ordered_map.h"
+#include "storage/types/collection.h"
 #include "tests/storage/tree/page_store.h"
 
 namespace torc::storage::stream_test {

@@ -7,8 +7,8 @@
 #include <thread>
 #include <vector>
 
-#include "storage/memory_engine.h"
-#include "storage/reconcile.h"
+#include "storage/engine/memory_engine.h"
+#include "storage/records/reconcile.h"
 #include "storage/rocks/rocks_engine.h"
 #include "tests/storage/counting.h"
 #include "tests/storage/purging.h"

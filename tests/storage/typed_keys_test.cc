@@ -1,4 +1,4 @@
-#include "storage/typed_keys.h"
+#include "storage/executor/typed_keys.h"
 
 #include <doctest/doctest.h>
 
@@ -8,11 +8,11 @@
 #include <utility>
 #include <vector>
 
-#include "storage/batch_executor.h"
-#include "storage/causal.h"
-#include "storage/key_codec.h"
-#include "storage/record.h"
-#include "storage/record.pb.h"
+#include "storage/executor/batch_executor.h"
+#include "storage/keys/key_codec.h"
+#include "storage/records/causal.h"
+#include "storage/records/record.h"
+#include "storage/records/record.pb.h"
 #include "tests/storage/faulty_engine.h"
 
 namespace torc::storage::typed_keys_test {

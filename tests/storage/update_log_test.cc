@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "storage/causal.h"
-#include "storage/reconcile.h"
+#include "storage/records/causal.h"
+#include "storage/records/reconcile.h"
 
 namespace torc::storage {
 namespace {

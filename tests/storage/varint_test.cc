@@ -1,4 +1,4 @@
-#include "storage/varint.h"
+#include "storage/common/varint.h"
 
 #include <doctest/doctest.h>
 

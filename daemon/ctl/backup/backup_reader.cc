@@ -10,12 +10,12 @@
 
 #include "daemon/ctl/backup/backup_parts.h"
 #include "daemon/ctl/backup/stored_keys.h"
-#include "daemon/node/base/peer.pb.h"
-#include "storage/key_codec.h"
+#include "daemon/node/base/proto/peer.pb.h"
+#include "storage/keys/key_codec.h"
+#include "storage/partitions/salvage.h"
 #include "storage/recovery/loose_tables.h"
 #include "storage/rocks/checkpoint_reader.h"
 #include "storage/rocks/data_dir.h"
-#include "storage/salvage.h"
 #include "storage/upgrade/format_migration.h"
 
 namespace torc::ctl {

@@ -14,10 +14,10 @@
 
 #include "daemon/ctl/backup/stored_pages.h"
 #include "daemon/ctl/ring_check.h"
-#include "storage/collection.h"
-#include "storage/databases.h"
-#include "storage/engine.h"
-#include "storage/joined_copies.h"
+#include "storage/engine/engine.h"
+#include "storage/keys/databases.h"
+#include "storage/partitions/joined_copies.h"
+#include "storage/types/collection.h"
 
 namespace torc::ctl {
 

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "daemon/ctl/cluster_status.h"
-#include "storage/collection.h"
-#include "storage/field_lifetimes.h"
+#include "storage/types/collection.h"
+#include "storage/types/field_lifetimes.h"
 
 namespace torc::ctl {
 namespace {

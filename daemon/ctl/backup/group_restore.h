@@ -11,8 +11,8 @@
 
 #include "daemon/ctl/client.h"
 #include "daemon/ctl/commands.h"
-#include "storage/databases.h"
-#include "storage/record.h"
+#include "storage/keys/databases.h"
+#include "storage/records/record.h"
 
 namespace torc::ctl {
 

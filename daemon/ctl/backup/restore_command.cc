@@ -21,9 +21,9 @@
 #include "daemon/ctl/files.h"
 #include "daemon/ctl/transfer/keyspace.h"
 #include "daemon/ctl/write_pool.h"
-#include "daemon/node/base/glob.h"
-#include "storage/collection.h"
-#include "storage/field_lifetimes.h"
+#include "daemon/node/base/util/glob.h"
+#include "storage/types/collection.h"
+#include "storage/types/field_lifetimes.h"
 
 namespace torc::ctl {
 namespace {

@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "daemon/node/base/atomic.pb.h"
-#include "storage/causal.h"
-#include "storage/collection.h"
-#include "storage/field_lifetimes.h"
-#include "storage/paged_string.h"
-#include "storage/stored_scripts.h"
+#include "daemon/node/base/proto/atomic.pb.h"
+#include "storage/records/causal.h"
+#include "storage/types/collection.h"
+#include "storage/types/field_lifetimes.h"
+#include "storage/types/paged_string.h"
+#include "storage/types/stored_scripts.h"
 
 namespace torc::ctl {
 namespace {

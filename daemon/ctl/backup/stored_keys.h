@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "daemon/ctl/backup/backup_reader.h"
-#include "storage/open_transactions.h"
+#include "storage/transactions/open_transactions.h"
 
 namespace torc::ctl {
 

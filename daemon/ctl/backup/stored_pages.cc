@@ -1,8 +1,8 @@
 #include "daemon/ctl/backup/stored_pages.h"
 
-#include "storage/key_codec.h"
-#include "storage/placed_keys.h"
-#include "storage/record.h"
+#include "storage/keys/key_codec.h"
+#include "storage/keys/placed_keys.h"
+#include "storage/records/record.h"
 
 namespace torc::ctl {
 

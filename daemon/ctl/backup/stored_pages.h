@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "storage/open_transactions.h"
+#include "storage/transactions/open_transactions.h"
 #include "storage/tree/pages.h"
 
 namespace torc::ctl {

@@ -9,9 +9,9 @@
 #include "daemon/ctl/backup/stored_pages.h"
 #include "daemon/ctl/transfer/stream_builder.h"
 
-#include "storage/field_lifetimes.h"
-#include "storage/paged_string.h"
-#include "storage/stream.h"
+#include "storage/types/field_lifetimes.h"
+#include "storage/types/paged_string.h"
+#include "storage/types/stream.h"
 
 namespace torc::ctl {
 namespace {

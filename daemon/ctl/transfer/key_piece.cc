@@ -11,7 +11,7 @@
 #include "daemon/ctl/counted.h"
 #include "daemon/input/number.h"
 #include "daemon/input/text.h"
-#include "storage/collection.h"
+#include "storage/types/collection.h"
 
 namespace torc::ctl {
 namespace {

@@ -10,7 +10,7 @@
 #include "daemon/ctl/transfer/page_size.h"
 #include "daemon/rdb/value_reader.h"
 #include "daemon/rdb/writer.h"
-#include "storage/collection.h"
+#include "storage/types/collection.h"
 
 namespace torc::ctl {
 namespace {

@@ -7,7 +7,7 @@
 #include "daemon/ctl/cluster_status.h"
 #include "daemon/input/number.h"
 #include "daemon/input/text.h"
-#include "storage/collection.h"
+#include "storage/types/collection.h"
 
 namespace torc::ctl {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "daemon/ctl/transfer/stream_builder.h"
 #include "daemon/input/number.h"
-#include "storage/collection.h"
+#include "storage/types/collection.h"
 
 namespace torc::ctl {
 namespace {

@@ -11,7 +11,7 @@
 #include "daemon/ctl/transfer/stream_builder.h"
 #include "daemon/rdb/file_reader.h"
 #include "daemon/rdb/value_reader.h"
-#include "storage/collection.h"
+#include "storage/types/collection.h"
 
 namespace torc::ctl {
 namespace {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "daemon/ctl/transfer/key_piece.h"
-#include "storage/stream.h"
+#include "storage/types/stream.h"
 
 namespace torc::ctl {
 

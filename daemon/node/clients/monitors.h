@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string>
 
-#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/state/cluster_state.h"
 #include "daemon/node/pubsub/broker.h"
 
 namespace torc::node {

@@ -5,9 +5,9 @@
 #include <cassert>
 #include <utility>
 
-#include "daemon/node/base/owners.h"
+#include "daemon/node/base/state/owners.h"
 #include "daemon/node/coordinator/coordinator.h"
-#include "storage/placed_keys.h"
+#include "storage/keys/placed_keys.h"
 
 namespace torc::node {
 

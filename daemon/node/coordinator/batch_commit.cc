@@ -3,11 +3,11 @@
 #include <cassert>
 #include <utility>
 
-#include "daemon/node/base/key_log.h"
+#include "daemon/node/base/shared/key_log.h"
 #include "daemon/node/coordinator/coordinator.h"
-#include "storage/decision.h"
-#include "storage/hlc.h"
-#include "storage/intent.h"
+#include "storage/common/hlc.h"
+#include "storage/transactions/decision.h"
+#include "storage/transactions/intent.h"
 
 namespace torc::node {
 namespace {

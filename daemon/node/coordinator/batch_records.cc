@@ -4,12 +4,12 @@
 #include <cassert>
 #include <utility>
 
-#include "daemon/node/base/key_log.h"
+#include "daemon/node/base/shared/key_log.h"
 #include "daemon/node/coordinator/coordinator.h"
 #include "daemon/node/values/causal_write.h"
-#include "storage/field_lifetimes.h"
-#include "storage/intent.h"
-#include "storage/reconcile.h"
+#include "storage/records/reconcile.h"
+#include "storage/transactions/intent.h"
+#include "storage/types/field_lifetimes.h"
 
 namespace torc::node {
 namespace {

@@ -7,7 +7,7 @@
 #include <variant>
 #include <vector>
 
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
 #include "membership/instant.h"
 
 namespace torc::node {

@@ -9,10 +9,10 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/disk_state.h"
-#include "daemon/node/base/missed_writes.h"
-#include "daemon/node/base/slot_table.h"
-#include "daemon/node/base/task.h"
+#include "daemon/node/base/runtime/task.h"
+#include "daemon/node/base/shared/missed_writes.h"
+#include "daemon/node/base/state/disk_state.h"
+#include "daemon/node/base/util/slot_table.h"
 #include "daemon/node/coordinator/command.h"
 #include "daemon/node/coordinator/page_set.h"
 #include "daemon/node/owners/stand_ins.h"

@@ -5,10 +5,10 @@
 #include <ranges>
 #include <set>
 
-#include "daemon/node/base/key_hash.h"
+#include "daemon/node/base/util/key_hash.h"
 #include "daemon/node/values/steps.h"
-#include "storage/fixed_bytes.h"
-#include "storage/placed_keys.h"
+#include "storage/common/fixed_bytes.h"
+#include "storage/keys/placed_keys.h"
 
 namespace torc::node {
 namespace {

@@ -11,7 +11,7 @@
 #include <list>
 #include <vector>
 
-#include "daemon/node/base/topology_hooks.h"
+#include "daemon/node/base/shared/topology_hooks.h"
 #include "daemon/node/coordinator/batch.h"
 #include "daemon/node/coordinator/recovery.h"
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <cassert>
 
-#include "daemon/node/base/key_log.h"
-#include "storage/reconcile.h"
+#include "daemon/node/base/shared/key_log.h"
+#include "storage/records/reconcile.h"
 
 namespace torc::node {
 

@@ -11,7 +11,7 @@
 #include <string_view>
 
 #include "daemon/node/owners/quorum.h"
-#include "storage/record.h"
+#include "storage/records/record.h"
 
 namespace torc::node {
 

@@ -9,11 +9,11 @@
 #include "daemon/node/values/causal_context.h"
 #include "daemon/node/values/causal_write.h"
 #include "daemon/node/values/steps.h"
-#include "storage/decision.h"
-#include "storage/field_lifetimes.h"
-#include "storage/garbage.h"
-#include "storage/hlc.h"
-#include "storage/intent.h"
+#include "storage/common/hlc.h"
+#include "storage/records/garbage.h"
+#include "storage/transactions/decision.h"
+#include "storage/transactions/intent.h"
+#include "storage/types/field_lifetimes.h"
 
 namespace torc::node {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "daemon/node/base/key_log.h"
+#include "daemon/node/base/shared/key_log.h"
 #include "daemon/node/coordinator/run.h"
 #include "daemon/node/values/keyspace.h"
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/fiber.h"
+#include "daemon/node/base/runtime/fiber.h"
 #include "daemon/node/coordinator/run.h"
 
 namespace torc::node {

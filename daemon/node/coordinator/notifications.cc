@@ -4,9 +4,9 @@
 #include <memory>
 #include <vector>
 
-#include "daemon/node/base/key_log.h"
-#include "storage/fixed_bytes.h"
-#include "storage/intent.h"
+#include "daemon/node/base/shared/key_log.h"
+#include "storage/common/fixed_bytes.h"
+#include "storage/transactions/intent.h"
 
 namespace torc::node {
 namespace {

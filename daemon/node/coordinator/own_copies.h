@@ -7,10 +7,10 @@
 #include <string>
 #include <string_view>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/env.h"
-#include "daemon/node/base/owners.h"
-#include "storage/placed_keys.h"
+#include "daemon/node/base/interface/env.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/owners.h"
+#include "storage/keys/placed_keys.h"
 #include "storage/tree/pages.h"
 
 namespace torc::node {

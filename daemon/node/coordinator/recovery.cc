@@ -3,7 +3,7 @@
 #include <memory>
 #include <utility>
 
-#include "storage/decision.h"
+#include "storage/transactions/decision.h"
 #include "storage/upgrade/old_lock.h"
 
 namespace torc::node {

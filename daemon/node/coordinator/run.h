@@ -12,13 +12,13 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/rules.h"
+#include "daemon/node/base/interface/rules.h"
 #include "daemon/node/coordinator/command.h"
 #include "daemon/node/coordinator/copies.h"
 #include "daemon/node/coordinator/page_set.h"
 #include "daemon/node/values/key_events.h"
 #include "daemon/node/values/keyspace.h"
-#include "storage/intent.h"
+#include "storage/transactions/intent.h"
 
 namespace torc::node {
 

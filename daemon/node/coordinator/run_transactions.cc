@@ -5,7 +5,7 @@
 
 #include "daemon/node/coordinator/long_run.h"
 #include "daemon/node/values/steps.h"
-#include "storage/intent.h"
+#include "storage/transactions/intent.h"
 
 namespace torc::node {
 namespace {

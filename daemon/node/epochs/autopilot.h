@@ -7,10 +7,10 @@
 #include <cstdint>
 #include <optional>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/health_state.h"
-#include "daemon/node/base/runtime.h"
-#include "daemon/node/base/time_state.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/health_state.h"
+#include "daemon/node/base/state/time_state.h"
 #include "daemon/node/epochs/autopilot_rules.h"
 #include "daemon/node/epochs/proposal.h"
 

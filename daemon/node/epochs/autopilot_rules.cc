@@ -7,7 +7,7 @@
 #include <tuple>
 #include <utility>
 
-#include "daemon/node/base/owners.h"
+#include "daemon/node/base/state/owners.h"
 #include "daemon/node/epochs/next_epoch.h"
 #include "daemon/node/health/availability.h"
 #include "daemon/node/identity/doubles.h"

@@ -15,8 +15,8 @@
 #include <optional>
 #include <vector>
 
-#include "daemon/node/base/cluster_view.h"
-#include "daemon/node/base/health_state.h"
+#include "daemon/node/base/state/cluster_view.h"
+#include "daemon/node/base/state/health_state.h"
 #include "daemon/node/epochs/epoch_change.h"
 
 namespace torc::node {

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/text.h"
+#include "daemon/node/base/util/text.h"
 
 namespace torc::node {
 namespace {

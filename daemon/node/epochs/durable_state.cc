@@ -2,8 +2,8 @@
 
 #include <tuple>
 
-#include "daemon/node/base/durable_counter.h"
-#include "daemon/node/base/purge_fence.h"
+#include "daemon/node/base/shared/purge_fence.h"
+#include "daemon/node/base/util/durable_counter.h"
 #include "daemon/node/identity/address_book.h"
 #include "daemon/node/identity/identity.pb.h"
 #include "daemon/node/time/clock_keeper.h"

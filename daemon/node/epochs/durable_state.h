@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/runtime/runtime.h"
 #include "membership/topology.pb.h"
 
 namespace torc::node {

@@ -4,8 +4,8 @@
 #include <set>
 #include <string_view>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/text.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/util/text.h"
 #include "daemon/node/epochs/join_check.h"
 #include "placement/claim.h"
 

@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/change_steps.h"
-#include "daemon/node/base/partition_set.h"
+#include "daemon/node/base/interface/change_steps.h"
+#include "daemon/node/base/state/partition_set.h"
 #include "membership/gossip.h"
 #include "membership/topology.h"
 #include "membership/votes.h"

@@ -10,10 +10,10 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/disk_state.h"
-#include "daemon/node/base/health_state.h"
-#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/disk_state.h"
+#include "daemon/node/base/state/health_state.h"
 #include "daemon/node/epochs/agreement_link.h"
 #include "daemon/node/epochs/join_desk.h"
 #include "daemon/node/epochs/next_epoch.h"

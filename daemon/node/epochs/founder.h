@@ -16,8 +16,8 @@
 #include <string_view>
 #include <vector>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
 #include "daemon/node/epochs/joiner.h"
 #include "daemon/node/epochs/topology_keeper.h"
 #include "membership/acceptor.h"

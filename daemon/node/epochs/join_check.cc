@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "daemon/node/base/text.h"
+#include "daemon/node/base/util/text.h"
 #include "membership/address.h"
 
 namespace torc::node {

@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "daemon/node/base/text.h"
+#include "daemon/node/base/util/text.h"
 #include "daemon/node/epochs/join_check.h"
 #include "daemon/node/epochs/next_epoch.h"
 #include "daemon/node/health/availability.h"

@@ -8,10 +8,10 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/disk_state.h"
-#include "daemon/node/base/health_state.h"
-#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/disk_state.h"
+#include "daemon/node/base/state/health_state.h"
 #include "daemon/node/epochs/epoch_change.h"
 #include "daemon/node/epochs/topology_keeper.h"
 

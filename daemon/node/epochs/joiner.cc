@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "daemon/node/base/text.h"
+#include "daemon/node/base/util/text.h"
 #include "daemon/node/epochs/bootstrap.h"
 #include "daemon/node/epochs/join_check.h"
 #include "daemon/node/identity/address_book.h"

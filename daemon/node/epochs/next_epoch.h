@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/cluster_view.h"
+#include "daemon/node/base/state/cluster_view.h"
 #include "daemon/node/epochs/epoch_change.h"
 #include "membership/topology.h"
 #include "placement/claim.h"

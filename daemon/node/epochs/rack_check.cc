@@ -1,6 +1,6 @@
 #include "daemon/node/epochs/rack_check.h"
 
-#include "daemon/node/base/text.h"
+#include "daemon/node/base/util/text.h"
 
 namespace torc::node {
 

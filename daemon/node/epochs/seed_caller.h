@@ -7,8 +7,8 @@
 // members. An original has not been through the starts of its clone, and ignores it.
 #pragma once
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
 #include "daemon/node/identity/disk_doubt.h"
 #include "daemon/node/identity/disk_marks.h"
 

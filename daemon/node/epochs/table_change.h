@@ -7,8 +7,8 @@
 #include <functional>
 #include <vector>
 
-#include "daemon/node/base/cluster_view.h"
-#include "daemon/node/base/partition_set.h"
+#include "daemon/node/base/state/cluster_view.h"
+#include "daemon/node/base/state/partition_set.h"
 #include "placement/ring_snapshot.h"
 
 namespace torc::node {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "daemon/node/base/text.h"
+#include "daemon/node/base/util/text.h"
 #include "daemon/node/epochs/durable_state.h"
 #include "daemon/node/epochs/next_epoch.h"
 #include "daemon/node/identity/spare_copies.h"

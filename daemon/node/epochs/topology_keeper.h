@@ -10,8 +10,8 @@
 #include <optional>
 #include <utility>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
 #include "daemon/node/epochs/farewell.h"
 #include "membership/topology.h"
 

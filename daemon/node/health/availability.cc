@@ -6,7 +6,7 @@
 #include <unordered_map>
 #include <utility>
 
-#include "daemon/node/base/text.h"
+#include "daemon/node/base/util/text.h"
 #include "daemon/node/health/rack_dependence.h"
 
 namespace torc::node {

@@ -10,11 +10,11 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/condition_table.h"
-#include "daemon/node/base/disk_state.h"
-#include "daemon/node/base/health_state.h"
-#include "daemon/node/base/time_state.h"
+#include "daemon/node/base/interface/condition_table.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/disk_state.h"
+#include "daemon/node/base/state/health_state.h"
+#include "daemon/node/base/state/time_state.h"
 
 namespace torc::node {
 

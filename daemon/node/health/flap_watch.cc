@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/durable_counter.h"
+#include "daemon/node/base/util/durable_counter.h"
 
 namespace torc::node {
 

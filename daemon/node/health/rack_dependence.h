@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "daemon/node/base/cluster_view.h"
+#include "daemon/node/base/state/cluster_view.h"
 
 namespace torc::node {
 

@@ -6,9 +6,9 @@
 #include <chrono>
 #include <cstdint>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/health_state.h"
-#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/health_state.h"
 #include "daemon/node/health/recurrence.h"
 
 namespace torc::node {

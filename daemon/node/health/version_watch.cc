@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "daemon/node/base/text.h"
+#include "daemon/node/base/util/text.h"
 #include "membership/rumor.h"
 
 namespace torc::node {

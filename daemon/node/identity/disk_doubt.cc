@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <vector>
 
-#include "daemon/node/base/frame.h"
-#include "daemon/node/base/text.h"
+#include "daemon/node/base/messages/frame.h"
+#include "daemon/node/base/util/text.h"
 #include "daemon/node/identity/doubles.h"
 #include "daemon/node/identity/spare_copies.h"
-#include "storage/engine.h"
-#include "storage/remedy.h"
+#include "storage/engine/engine.h"
+#include "storage/engine/remedy.h"
 
 namespace torc::node {
 namespace {

@@ -19,10 +19,10 @@
 #include <string_view>
 #include <utility>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/disk_state.h"
-#include "daemon/node/base/health_state.h"
-#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/disk_state.h"
+#include "daemon/node/base/state/health_state.h"
 #include "daemon/node/identity/disk_marks.h"
 #include "daemon/node/identity/doubt_alarm.h"
 #include "daemon/node/identity/identity.pb.h"

@@ -5,10 +5,10 @@
 #include <set>
 #include <string>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/condition_table.h"
-#include "daemon/node/base/disk_state.h"
-#include "daemon/node/base/health_state.h"
+#include "daemon/node/base/interface/condition_table.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/disk_state.h"
+#include "daemon/node/base/state/health_state.h"
 
 namespace torc::node {
 

@@ -7,8 +7,8 @@
 #include <chrono>
 #include <map>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
 #include "daemon/node/identity/disk_doubt.h"
 #include "daemon/node/identity/return_check.h"
 #include "daemon/node/identity/twin.h"

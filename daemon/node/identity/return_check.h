@@ -9,9 +9,9 @@
 #include <map>
 #include <vector>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/disk_state.h"
-#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/disk_state.h"
 #include "daemon/node/identity/disk_marks.h"
 
 namespace torc::node {

@@ -3,8 +3,8 @@
 
 #include <functional>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
 #include "daemon/node/identity/identity.pb.h"
 
 namespace torc::node {

@@ -5,7 +5,7 @@
 #include <tuple>
 #include <utility>
 
-#include "daemon/node/base/frame.h"
+#include "daemon/node/base/messages/frame.h"
 
 namespace torc::node {
 namespace {
@@ -65,7 +65,8 @@ void Twin::search() {
   });
   if (former_.empty()) return;
   runtime_.deadlines.set(runtime_.now.at + kSearchInterval, *this, kSearch);
-  // As a datagram it does not disturb another cluster that has the address by now (base/frame.h).
+  // As a datagram it does not disturb another cluster that has the address by now
+  // (base/messages/frame.h).
   pb::Envelope message = introduction();
   message.mutable_duplicate_identity()->set_is_search(true);
   for (const FormerAddress& former : former_) {

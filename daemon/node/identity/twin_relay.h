@@ -7,8 +7,8 @@
 #include <array>
 #include <map>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
 
 namespace torc::node {
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <vector>
 
-#include "daemon/node/base/owners.h"
-#include "storage/purge.h"
-#include "storage/stored_number.h"
+#include "daemon/node/base/state/owners.h"
+#include "storage/engine/stored_number.h"
+#include "storage/partitions/purge.h"
 
 namespace torc::node {
 

@@ -18,11 +18,11 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/await.h"
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/disk_state.h"
-#include "daemon/node/base/health_state.h"
-#include "daemon/node/base/purge_fence.h"
+#include "daemon/node/base/runtime/await.h"
+#include "daemon/node/base/shared/purge_fence.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/disk_state.h"
+#include "daemon/node/base/state/health_state.h"
 #include "daemon/node/moves/copy_stream.h"
 
 namespace torc::node {

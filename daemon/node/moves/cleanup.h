@@ -7,9 +7,9 @@
 #include <cstdint>
 #include <vector>
 
-#include "daemon/node/base/await.h"
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/health_state.h"
+#include "daemon/node/base/runtime/await.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/health_state.h"
 
 namespace torc::node {
 

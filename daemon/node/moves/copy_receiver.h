@@ -15,14 +15,14 @@
 #include <string_view>
 #include <vector>
 
-#include "daemon/node/base/await.h"
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/disk_state.h"
-#include "daemon/node/base/health_state.h"
-#include "daemon/node/base/partition_set.h"
-#include "daemon/node/base/purge_fence.h"
-#include "daemon/node/base/throttle.h"
-#include "daemon/node/base/token_bucket.h"
+#include "daemon/node/base/runtime/await.h"
+#include "daemon/node/base/shared/purge_fence.h"
+#include "daemon/node/base/shared/throttle.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/disk_state.h"
+#include "daemon/node/base/state/health_state.h"
+#include "daemon/node/base/state/partition_set.h"
+#include "daemon/node/base/util/token_bucket.h"
 #include "daemon/node/moves/copy_rules.h"
 #include "daemon/node/moves/copy_stream.h"
 #include "daemon/node/moves/cutover.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "daemon/node/base/owners.h"
+#include "daemon/node/base/state/owners.h"
 #include "membership/topology.h"
 
 namespace torc::node {

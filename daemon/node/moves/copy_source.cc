@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "daemon/node/base/owners.h"
+#include "daemon/node/base/state/owners.h"
 #include "daemon/node/moves/copy_stream.h"
 
 namespace torc::node {

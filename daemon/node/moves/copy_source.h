@@ -9,11 +9,11 @@
 #include <memory>
 #include <optional>
 
-#include "daemon/node/base/await.h"
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/disk_state.h"
-#include "daemon/node/base/throttle.h"
-#include "daemon/node/base/token_bucket.h"
+#include "daemon/node/base/runtime/await.h"
+#include "daemon/node/base/shared/throttle.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/disk_state.h"
+#include "daemon/node/base/util/token_bucket.h"
 #include "daemon/node/epochs/topology_keeper.h"
 #include "daemon/node/time/expiry_clock.h"
 

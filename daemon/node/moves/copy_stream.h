@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/peer.pb.h"
-#include "storage/request.h"
+#include "daemon/node/base/proto/peer.pb.h"
+#include "storage/requests/request.h"
 
 namespace torc::node {
 

@@ -2,8 +2,8 @@
 // One line for each, whatever number of epochs lies between. Driven by its Node.
 #pragma once
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
 
 namespace torc::node {
 

@@ -6,7 +6,7 @@
 #include <functional>
 #include <string>
 
-#include "daemon/node/base/cluster_view.h"
+#include "daemon/node/base/state/cluster_view.h"
 
 namespace torc::node {
 

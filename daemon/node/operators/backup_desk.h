@@ -8,12 +8,12 @@
 #include <optional>
 #include <string>
 
-#include "daemon/node/base/await.h"
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/disk_state.h"
-#include "daemon/node/base/request.h"
-#include "daemon/node/base/runtime.h"
-#include "daemon/node/base/time_state.h"
+#include "daemon/node/base/interface/request.h"
+#include "daemon/node/base/runtime/await.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/disk_state.h"
+#include "daemon/node/base/state/time_state.h"
 #include "daemon/node/operators/ring_json.h"
 
 namespace torc::node {

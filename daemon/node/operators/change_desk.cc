@@ -5,7 +5,7 @@
 #include <set>
 #include <utility>
 
-#include "daemon/node/base/text.h"
+#include "daemon/node/base/util/text.h"
 #include "daemon/node/operators/abort_report.h"
 #include "daemon/node/operators/plan_review.h"
 

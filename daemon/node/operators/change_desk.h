@@ -11,10 +11,10 @@
 #include <memory>
 #include <string>
 
-#include "daemon/node/base/await.h"
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/runtime.h"
-#include "daemon/node/base/time_state.h"
+#include "daemon/node/base/runtime/await.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/time_state.h"
 #include "daemon/node/epochs/proposal.h"
 #include "daemon/node/operators/plan_shelf.h"
 #include "daemon/node/operators/status_desk.h"

@@ -8,8 +8,8 @@
 #include <set>
 #include <utility>
 
-#include "daemon/node/base/owners.h"
-#include "daemon/node/base/text.h"
+#include "daemon/node/base/state/owners.h"
+#include "daemon/node/base/util/text.h"
 #include "daemon/node/health/rack_dependence.h"
 #include "daemon/node/moves/copy_receiver.h"
 #include "placement/rack_rule.h"

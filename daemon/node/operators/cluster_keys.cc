@@ -4,8 +4,8 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/owners.h"
-#include "daemon/node/base/partition_set.h"
+#include "daemon/node/base/state/owners.h"
+#include "daemon/node/base/state/partition_set.h"
 
 namespace torc::node {
 

@@ -4,10 +4,10 @@
 
 #include <optional>
 
-#include "daemon/node/base/cluster_view.h"
+#include "daemon/node/base/state/cluster_view.h"
 #include "daemon/node/operators/status_replies.h"
-#include "storage/key_tally.h"
-#include "storage/request.h"
+#include "storage/requests/key_tally.h"
+#include "storage/requests/request.h"
 
 namespace torc::node {
 

@@ -4,7 +4,7 @@
 #include <functional>
 #include <nlohmann/json.hpp>
 
-#include "daemon/node/base/text.h"
+#include "daemon/node/base/util/text.h"
 
 namespace torc::node {
 

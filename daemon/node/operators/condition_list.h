@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/condition_table.h"
-#include "daemon/node/base/health.pb.h"
+#include "daemon/node/base/interface/condition_table.h"
+#include "daemon/node/base/proto/health.pb.h"
 
 namespace torc::node {
 

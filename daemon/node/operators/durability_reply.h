@@ -4,8 +4,8 @@
 
 #include <cstdint>
 
-#include "daemon/node/base/cluster_view.h"
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
+#include "daemon/node/base/state/cluster_view.h"
 
 namespace torc::node {
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
 #include "membership/instant.h"
 
 namespace torc::node {

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <type_traits>
 
-#include "daemon/node/base/text.h"
+#include "daemon/node/base/util/text.h"
 #include "daemon/node/operators/durability_reply.h"
 
 namespace torc::node {

@@ -5,10 +5,10 @@
 #include <optional>
 #include <string>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/runtime.h"
-#include "daemon/node/base/time_state.h"
-#include "storage/key_tally.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/time_state.h"
+#include "storage/requests/key_tally.h"
 
 namespace torc::node {
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "daemon/node/base/owners.h"
+#include "daemon/node/base/state/owners.h"
 
 namespace torc::node {
 

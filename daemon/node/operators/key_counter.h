@@ -1,7 +1,7 @@
 // KeyCounter: has storage count the live keys of the partitions that this daemon owns
-// (storage/key_count.h). A count runs only while a caller waits for it, and all callers that came
-// before it began share it. Beside that, one step now and then keeps the gauge near the truth.
-// Used by the StatusDesk.
+// (storage/partitions/key_count.h). A count runs only while a caller waits for it, and all callers
+// that came before it began share it. Beside that, one step now and then keeps the gauge near the
+// truth. Used by the StatusDesk.
 #pragma once
 
 #include <chrono>
@@ -10,8 +10,8 @@
 #include <map>
 #include <memory>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
 #include "daemon/node/time/expiry_clock.h"
 
 namespace torc::node {

@@ -11,8 +11,8 @@
 #include <string>
 #include <utility>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
 
 namespace torc::node {
 

@@ -6,7 +6,7 @@
 #include <nlohmann/json_fwd.hpp>
 #include <string>
 
-#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/state/cluster_state.h"
 #include "daemon/node/operators/status_replies.h"
 
 namespace torc::node {

@@ -5,7 +5,7 @@
 #include <set>
 #include <utility>
 
-#include "daemon/node/base/text.h"
+#include "daemon/node/base/util/text.h"
 #include "daemon/node/health/availability.h"
 
 namespace torc::node {

@@ -5,9 +5,9 @@
 #include <expected>
 #include <string>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/request.h"
-#include "daemon/node/base/time_state.h"
+#include "daemon/node/base/interface/request.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/time_state.h"
 #include "daemon/node/operators/change_plan.h"
 #include "daemon/node/operators/status_replies.h"
 

@@ -7,10 +7,10 @@
 #include <string>
 #include <string_view>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/plan.pb.h"
-#include "daemon/node/base/runtime.h"
-#include "daemon/node/base/time_state.h"
+#include "daemon/node/base/proto/plan.pb.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/time_state.h"
 
 namespace torc::node {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "daemon/node/base/text.h"
+#include "daemon/node/base/util/text.h"
 #include "daemon/node/epochs/epoch_change.h"
 #include "daemon/node/identity/spare_copies.h"
 

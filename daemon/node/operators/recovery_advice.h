@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "daemon/node/base/cluster_view.h"
+#include "daemon/node/base/state/cluster_view.h"
 
 namespace torc::node {
 

@@ -3,7 +3,7 @@
 #include <cassert>
 #include <nlohmann/json.hpp>
 
-#include "daemon/node/base/text.h"
+#include "daemon/node/base/util/text.h"
 #include "daemon/node/operators/owners_reply.h"
 
 namespace torc::node {

@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "daemon/node/base/text.h"
+#include "daemon/node/base/util/text.h"
 #include "daemon/node/epochs/autopilot.h"
 #include "daemon/node/health/availability.h"
 #include "daemon/node/operators/autopilot_json.h"

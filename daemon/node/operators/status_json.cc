@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/frame.h"
-#include "daemon/node/base/text.h"
+#include "daemon/node/base/messages/frame.h"
+#include "daemon/node/base/util/text.h"
 #include "daemon/node/epochs/autopilot.h"
 #include "daemon/node/health/availability.h"
 #include "daemon/node/health/rack_dependence.h"

@@ -4,7 +4,7 @@
 
 #include <map>
 
-#include "daemon/node/base/peer.pb.h"
+#include "daemon/node/base/proto/peer.pb.h"
 #include "membership/node_id.h"
 
 namespace torc::node {

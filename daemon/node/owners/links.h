@@ -13,10 +13,10 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/batch_entries.h"
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/health_state.h"
-#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/messages/batch_entries.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/health_state.h"
 #include "daemon/node/owners/quorum.h"
 #include "daemon/node/owners/round_trips.h"
 

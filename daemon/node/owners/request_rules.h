@@ -5,9 +5,9 @@
 #include <expected>
 #include <string>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/request.h"
-#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/interface/request.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
 
 namespace torc::node {
 

@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/health_state.h"
-#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/health_state.h"
 #include "daemon/node/owners/round.h"
 
 namespace torc::node {

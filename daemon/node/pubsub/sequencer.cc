@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "daemon/node/base/key_hash.h"
+#include "daemon/node/base/util/key_hash.h"
 
 namespace torc::node {
 

@@ -9,8 +9,8 @@
 #include <string_view>
 #include <utility>
 
-#include "daemon/node/base/glob.h"
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
+#include "daemon/node/base/util/glob.h"
 
 namespace torc::node {
 

@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/owners.h"
-#include "storage/key_codec.h"
-#include "storage/record_block.h"
+#include "daemon/node/base/state/owners.h"
+#include "storage/keys/key_codec.h"
+#include "storage/requests/record_block.h"
 
 namespace torc::node {
 namespace {

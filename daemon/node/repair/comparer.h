@@ -20,13 +20,13 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/disk_state.h"
-#include "daemon/node/base/health_state.h"
-#include "daemon/node/base/partition_set.h"
-#include "daemon/node/base/runtime.h"
-#include "daemon/node/base/throttle.h"
-#include "daemon/node/base/token_bucket.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/shared/throttle.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/disk_state.h"
+#include "daemon/node/base/state/health_state.h"
+#include "daemon/node/base/state/partition_set.h"
+#include "daemon/node/base/util/token_bucket.h"
 #include "daemon/node/repair/comparison.h"
 #include "daemon/node/repair/digest_desk.h"
 #include "daemon/node/repair/healer.h"

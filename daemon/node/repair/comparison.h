@@ -6,9 +6,9 @@
 #include <map>
 #include <vector>
 
-#include "daemon/node/base/peer.pb.h"
+#include "daemon/node/base/proto/peer.pb.h"
 #include "membership/node_id.h"
-#include "storage/garbage.h"
+#include "storage/records/garbage.h"
 
 namespace torc::node {
 

@@ -5,10 +5,10 @@
 
 #include <cstdint>
 
-#include "daemon/node/base/await.h"
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/disk_state.h"
-#include "daemon/node/base/owners.h"
+#include "daemon/node/base/runtime/await.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/disk_state.h"
+#include "daemon/node/base/state/owners.h"
 
 namespace torc::node {
 

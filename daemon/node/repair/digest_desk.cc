@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "daemon/node/base/owners.h"
-#include "storage/key_codec.h"
+#include "daemon/node/base/state/owners.h"
+#include "storage/keys/key_codec.h"
 
 namespace torc::node {
 namespace {

@@ -10,11 +10,11 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/disk_state.h"
-#include "daemon/node/base/purge_fence.h"
-#include "daemon/node/base/runtime.h"
-#include "daemon/node/base/topology_hooks.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/shared/purge_fence.h"
+#include "daemon/node/base/shared/topology_hooks.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/disk_state.h"
 #include "daemon/node/repair/leftover_collector.h"
 #include "daemon/node/repair/shedder.h"
 #include "daemon/node/replica/replica.h"

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "storage/reconcile.h"
-#include "storage/record.h"
+#include "storage/records/reconcile.h"
+#include "storage/records/record.h"
 
 namespace torc::node {
 

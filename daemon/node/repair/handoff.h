@@ -21,9 +21,9 @@
 #include <set>
 #include <string>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/disk_state.h"
-#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/disk_state.h"
 #include "daemon/node/repair/healer.h"
 #include "daemon/node/repair/hints.pb.h"
 

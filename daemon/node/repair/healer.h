@@ -8,7 +8,7 @@
 #include <variant>
 #include <vector>
 
-#include "daemon/node/base/await.h"
+#include "daemon/node/base/runtime/await.h"
 #include "daemon/node/coordinator/coordinator.h"
 #include "daemon/node/scans/pages.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "daemon/node/base/owners.h"
+#include "daemon/node/base/state/owners.h"
 
 namespace torc::node {
 

@@ -9,12 +9,12 @@
 #include <string>
 #include <unordered_set>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/key_hash.h"
-#include "daemon/node/base/partition_set.h"
-#include "daemon/node/base/runtime.h"
-#include "daemon/node/base/time_state.h"
-#include "daemon/node/base/token_bucket.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/partition_set.h"
+#include "daemon/node/base/state/time_state.h"
+#include "daemon/node/base/util/key_hash.h"
+#include "daemon/node/base/util/token_bucket.h"
 #include "daemon/node/repair/comparer.h"
 #include "daemon/node/repair/healer.h"
 #include "daemon/node/repair/hints.pb.h"

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "daemon/node/repair/next_page.h"
-#include "storage/collection.h"
-#include "storage/decision.h"
-#include "storage/hlc.h"
+#include "storage/common/hlc.h"
+#include "storage/transactions/decision.h"
+#include "storage/types/collection.h"
 
 namespace torc::node {
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "daemon/node/repair/healer.h"
-#include "storage/partition_digest.h"
+#include "storage/requests/partition_digest.h"
 
 namespace torc::node {
 

@@ -3,8 +3,8 @@
 
 #include <optional>
 
-#include "storage/key_codec.h"
-#include "storage/request.h"
+#include "storage/keys/key_codec.h"
+#include "storage/requests/request.h"
 
 namespace torc::node {
 

@@ -6,7 +6,7 @@
 
 #include "daemon/node/repair/next_page.h"
 #include "daemon/node/values/key_events.h"
-#include "storage/field_lifetimes.h"
+#include "storage/types/field_lifetimes.h"
 
 namespace torc::node {
 

@@ -15,8 +15,8 @@
 
 #include <absl/container/flat_hash_map.h>
 
-#include "daemon/node/base/await.h"
-#include "daemon/node/base/key_hash.h"
+#include "daemon/node/base/runtime/await.h"
+#include "daemon/node/base/util/key_hash.h"
 #include "daemon/node/coordinator/coordinator.h"
 #include "daemon/node/replica/replica.h"
 

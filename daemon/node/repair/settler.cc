@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "storage/key_codec.h"
+#include "storage/keys/key_codec.h"
 
 namespace torc::node {
 namespace {

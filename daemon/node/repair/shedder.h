@@ -1,16 +1,16 @@
-// Shedder: has the expired values in this daemon's store give up their bytes (storage/garbage.h).
-// It needs no other member: the floor of its own expiry clock decides. It learns how many bytes
-// there are from the digests that are read anyway. While data moves, or the disk is low, it does
-// not wait for those. Used by the DigestDesk.
+// Shedder: has the expired values in this daemon's store give up their bytes
+// (storage/records/garbage.h). It needs no other member: the floor of its own expiry clock decides.
+// It learns how many bytes there are from the digests that are read anyway. While data moves, or
+// the disk is low, it does not wait for those. Used by the DigestDesk.
 #pragma once
 
 #include <chrono>
 #include <cstdint>
 #include <map>
 
-#include "daemon/node/base/await.h"
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/runtime/await.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/disk_state.h"
 #include "daemon/node/time/expiry_clock.h"
 
 namespace torc::node {

@@ -6,9 +6,9 @@
 #include <string_view>
 #include <utility>
 
-#include "daemon/node/base/batch_entries.h"
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/messages/batch_entries.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
 
 namespace torc::node {
 

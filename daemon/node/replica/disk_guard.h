@@ -4,8 +4,8 @@
 
 #include <cstddef>
 
-#include "daemon/node/base/disk_state.h"
-#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/disk_state.h"
 
 namespace torc::node {
 

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "daemon/node/base/change.h"
-#include "daemon/node/base/key_log.h"
-#include "storage/field_lifetimes.h"
-#include "storage/fixed_bytes.h"
+#include "daemon/node/base/messages/change.h"
+#include "daemon/node/base/shared/key_log.h"
+#include "storage/common/fixed_bytes.h"
+#include "storage/types/field_lifetimes.h"
 
 namespace torc::node {
 

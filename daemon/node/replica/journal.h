@@ -9,10 +9,10 @@
 #include <string>
 #include <string_view>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/disk_state.h"
-#include "daemon/node/base/runtime.h"
-#include "storage/record.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/disk_state.h"
+#include "storage/records/record.h"
 
 namespace torc::node {
 

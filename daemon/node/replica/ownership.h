@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/disk_state.h"
-#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/disk_state.h"
 #include "daemon/node/replica/cleared_partitions.h"
 
 namespace torc::node {

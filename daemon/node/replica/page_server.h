@@ -6,7 +6,7 @@
 #include <map>
 #include <optional>
 
-#include "daemon/node/base/topology_hooks.h"
+#include "daemon/node/base/shared/topology_hooks.h"
 #include "daemon/node/replica/answers.h"
 #include "daemon/node/replica/disk_guard.h"
 #include "daemon/node/replica/ownership.h"

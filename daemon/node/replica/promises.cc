@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cassert>
 
-#include "storage/hlc.h"
+#include "storage/common/hlc.h"
 
 namespace torc::node {
 

@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "membership/instant.h"
-#include "storage/version.h"
+#include "storage/common/version.h"
 
 namespace torc::node {
 

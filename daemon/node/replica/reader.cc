@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "storage/key_codec.h"
-#include "storage/record.h"
+#include "storage/keys/key_codec.h"
+#include "storage/records/record.h"
 
 namespace torc::node {
 

@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
-#include "daemon/node/base/purge_fence.h"
-#include "daemon/node/base/slot_table.h"
+#include "daemon/node/base/shared/purge_fence.h"
+#include "daemon/node/base/util/slot_table.h"
 #include "daemon/node/replica/answers.h"
 #include "daemon/node/replica/disk_guard.h"
 #include "daemon/node/replica/notices.h"

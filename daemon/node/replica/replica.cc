@@ -4,12 +4,12 @@
 #include <cassert>
 #include <utility>
 
-#include "daemon/node/base/key_hash.h"
-#include "daemon/node/base/key_log.h"
-#include "storage/fixed_bytes.h"
-#include "storage/intent.h"
-#include "storage/placed_keys.h"
-#include "storage/reconcile.h"
+#include "daemon/node/base/shared/key_log.h"
+#include "daemon/node/base/util/key_hash.h"
+#include "storage/common/fixed_bytes.h"
+#include "storage/keys/placed_keys.h"
+#include "storage/records/reconcile.h"
+#include "storage/transactions/intent.h"
 
 namespace torc::node {
 namespace {

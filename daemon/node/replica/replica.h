@@ -11,8 +11,8 @@
 #include <string_view>
 #include <vector>
 
-#include "daemon/node/base/missed_writes.h"
-#include "daemon/node/base/topology_hooks.h"
+#include "daemon/node/base/shared/missed_writes.h"
+#include "daemon/node/base/shared/topology_hooks.h"
 #include "daemon/node/replica/journal.h"
 #include "daemon/node/replica/promises.h"
 #include "daemon/node/replica/reader.h"

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "daemon/node/values/steps.h"
-#include "storage/collection.h"
+#include "storage/types/collection.h"
 
 namespace torc::node {
 namespace {

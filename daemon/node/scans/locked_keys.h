@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/runtime/runtime.h"
 
 namespace torc::node {
 

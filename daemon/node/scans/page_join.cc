@@ -4,9 +4,9 @@
 #include <string_view>
 #include <utility>
 
-#include "storage/key_codec.h"
-#include "storage/reconcile.h"
-#include "storage/record.h"
+#include "storage/keys/key_codec.h"
+#include "storage/records/reconcile.h"
+#include "storage/records/record.h"
 
 namespace torc::node {
 namespace {

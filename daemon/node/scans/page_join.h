@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/request.h"
-#include "storage/request.h"
+#include "daemon/node/base/interface/request.h"
+#include "storage/requests/request.h"
 
 namespace torc::node {
 

@@ -8,7 +8,7 @@
 #include <set>
 #include <vector>
 
-#include "daemon/node/base/topology_hooks.h"
+#include "daemon/node/base/shared/topology_hooks.h"
 #include "daemon/node/owners/round.h"
 #include "daemon/node/scans/page_join.h"
 #include "daemon/node/time/expiry_clock.h"

@@ -1,8 +1,8 @@
 // RANDOMKEY, made of scans: one of the few keys that follow a random cursor. Called by the Node.
 #pragma once
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
 
 namespace torc::node {
 

@@ -5,7 +5,7 @@
 
 #include "daemon/node/owners/request_rules.h"
 #include "daemon/node/scans/locked_keys.h"
-#include "storage/key_codec.h"
+#include "storage/keys/key_codec.h"
 
 namespace torc::node {
 namespace {

@@ -2,7 +2,7 @@
 // enough keys were looked at. Nothing is kept between two calls: a cursor says all, the partition
 // in its high half and the position in it below. So a key that lives through a whole scan comes at
 // least once, whichever daemons the calls go to. Where the keys of one position fill several pages
-// (storage/page.h), that takes a key in the cursor, too. Driven by its Node.
+// (storage/partitions/page.h), that takes a key in the cursor, too. Driven by its Node.
 #pragma once
 
 #include <cstdint>
@@ -12,10 +12,10 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/glob.h"
-#include "daemon/node/base/runtime.h"
-#include "daemon/node/base/token_bucket.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/util/glob.h"
+#include "daemon/node/base/util/token_bucket.h"
 #include "daemon/node/scans/pages.h"
 
 namespace torc::node {

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/runtime/runtime.h"
 
 namespace torc::node {
 

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "daemon/node/scripts/leased_copy.h"
-#include "storage/stored_scripts.h"
+#include "storage/types/stored_scripts.h"
 
 namespace torc::node {
 

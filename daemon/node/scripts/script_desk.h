@@ -9,7 +9,7 @@
 #include <map>
 #include <string>
 
-#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/state/cluster_state.h"
 #include "daemon/node/pubsub/broker.h"
 #include "daemon/node/scripts/library_cache.h"
 #include "daemon/node/scripts/script_cache.h"

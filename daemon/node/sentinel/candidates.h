@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/state/cluster_state.h"
 
 namespace torc::node {
 

@@ -6,7 +6,7 @@
 #include <span>
 #include <string_view>
 
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
 #include "daemon/node/sentinel/candidates.h"
 
 namespace torc::node {

@@ -5,7 +5,7 @@
 #include <limits>
 #include <string>
 
-#include "daemon/node/base/durable_counter.h"
+#include "daemon/node/base/util/durable_counter.h"
 
 namespace torc::node {
 

@@ -8,9 +8,9 @@
 #include <string_view>
 #include <utility>
 
-#include "daemon/node/base/disk_state.h"
-#include "daemon/node/base/runtime.h"
-#include "daemon/node/base/time_state.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/disk_state.h"
+#include "daemon/node/base/state/time_state.h"
 
 namespace torc::node {
 

@@ -26,9 +26,9 @@
 #include <string_view>
 #include <utility>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/runtime.h"
-#include "daemon/node/base/time_state.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/time_state.h"
 
 namespace torc::node {
 

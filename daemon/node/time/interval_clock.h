@@ -16,10 +16,10 @@
 #include <span>
 #include <vector>
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/disk_state.h"
-#include "daemon/node/base/runtime.h"
-#include "daemon/node/base/time_state.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/disk_state.h"
+#include "daemon/node/base/state/time_state.h"
 
 namespace torc::node {
 

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <deque>
 
-#include "daemon/node/base/runtime.h"
-#include "daemon/node/base/time_state.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/time_state.h"
 
 namespace torc::node {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "daemon/node/base/key_hash.h"
+#include "daemon/node/base/util/key_hash.h"
 #include "daemon/node/values/command_table.h"
 #include "daemon/node/values/steps.h"
 

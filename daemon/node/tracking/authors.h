@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
 
 namespace torc::node {
 

@@ -18,7 +18,7 @@ class CachedKeys {
  public:
   struct Entry {
     std::string key{};                // only once it is taken
-    uint64_t stamp = 0;               // the oldest that was read (base/change.h)
+    uint64_t stamp = 0;               // the oldest that was read (base/messages/change.h)
     uint64_t expires_at_ms = 0;       // the earliest; 0: never
     std::vector<uint32_t> readers{};  // connections, sorted
   };

@@ -4,7 +4,7 @@
 #include <ranges>
 #include <utility>
 
-#include "storage/fixed_bytes.h"
+#include "storage/common/fixed_bytes.h"
 
 namespace torc::node {
 

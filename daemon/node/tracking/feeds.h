@@ -8,9 +8,9 @@
 #include <map>
 #include <string_view>
 
-#include "daemon/node/base/change.h"
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/messages/change.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
 
 namespace torc::node {
 

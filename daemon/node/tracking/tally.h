@@ -10,8 +10,8 @@
 #include <string_view>
 #include <utility>
 
-#include "daemon/node/base/change.h"
-#include "daemon/node/base/cluster_view.h"
+#include "daemon/node/base/messages/change.h"
+#include "daemon/node/base/state/cluster_view.h"
 
 namespace torc::node {
 

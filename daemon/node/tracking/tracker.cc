@@ -4,7 +4,7 @@
 #include <functional>
 #include <memory>
 
-#include "daemon/node/base/key_hash.h"
+#include "daemon/node/base/util/key_hash.h"
 
 namespace torc::node {
 namespace {

@@ -1,6 +1,6 @@
 #include "daemon/node/values/arguments.h"
 
-#include "storage/collection.h"
+#include "storage/types/collection.h"
 
 namespace torc::node {
 

@@ -5,8 +5,8 @@
 
 #include "daemon/node/values/aborts.h"
 #include "daemon/node/values/other_keys.h"
-#include "storage/tree/layout.h"
 #include "storage/tree/ordered_map.h"
+#include "storage/types/tree_layout.h"
 
 namespace torc::node {
 

@@ -13,7 +13,7 @@
 #include "daemon/node/values/numbers.h"
 #include "daemon/node/values/reply.h"
 #include "daemon/node/values/words.h"
-#include "storage/collection.h"
+#include "storage/types/collection.h"
 
 namespace torc::node {
 

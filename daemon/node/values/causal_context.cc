@@ -7,7 +7,7 @@
 #include "daemon/input/number.h"
 #include "placement/hash.h"
 
-#include "daemon/node/base/key_log.h"
+#include "daemon/node/base/shared/key_log.h"
 
 namespace torc::node {
 namespace {

@@ -7,9 +7,9 @@
 #include <string>
 #include <string_view>
 
-#include "daemon/node/base/request.h"
-#include "storage/causal.h"
-#include "storage/record.h"
+#include "daemon/node/base/interface/request.h"
+#include "storage/records/causal.h"
+#include "storage/records/record.h"
 
 namespace torc::node {
 

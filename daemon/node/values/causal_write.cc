@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "daemon/node/base/text.h"
+#include "daemon/node/base/util/text.h"
 #include "daemon/node/values/causal_context.h"
-#include "storage/causal.h"
+#include "storage/records/causal.h"
 
 namespace torc::node {
 

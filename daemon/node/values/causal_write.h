@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
 
 namespace torc::node {
 

@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
 #include "daemon/node/values/key_events.h"
 #include "daemon/node/values/waiter.h"
 #include "storage/tree/pages.h"

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "daemon/node/base/glob.h"
+#include "daemon/node/base/util/glob.h"
 #include "daemon/node/values/aborts.h"
-#include "storage/key_codec.h"
+#include "storage/keys/key_codec.h"
 
 namespace torc::node {
 

@@ -4,7 +4,7 @@
 #include <charconv>
 #include <cmath>
 
-#include "storage/collection.h"
+#include "storage/types/collection.h"
 
 namespace torc::node {
 namespace {

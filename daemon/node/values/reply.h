@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
 
 namespace torc::node {
 

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <array>
 
-#include "storage/stored_scripts.h"
+#include "storage/types/stored_scripts.h"
 
 namespace torc::node {
 namespace {

@@ -1,4 +1,4 @@
-// Which scripts a cluster keeps (storage/stored_scripts.h), and their digests. Pure.
+// Which scripts a cluster keeps (storage/types/stored_scripts.h), and their digests. Pure.
 #pragma once
 
 #include <string>

@@ -8,7 +8,7 @@
 #include "daemon/node/values/reply.h"
 #include "daemon/node/values/script_record.h"
 #include "daemon/node/values/words.h"
-#include "storage/stored_scripts.h"
+#include "storage/types/stored_scripts.h"
 
 namespace torc::node {
 namespace {

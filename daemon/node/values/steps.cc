@@ -15,9 +15,9 @@
 #include "daemon/node/values/questions.h"
 #include "daemon/node/values/script_record.h"
 #include "daemon/node/values/script_steps.h"
-#include "storage/field_lifetimes.h"
-#include "storage/tree/layout.h"
 #include "storage/tree/ordered_map.h"
+#include "storage/types/field_lifetimes.h"
+#include "storage/types/tree_layout.h"
 
 namespace torc::node {
 namespace {

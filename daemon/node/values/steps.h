@@ -6,7 +6,7 @@
 #include <initializer_list>
 #include <string_view>
 
-#include "daemon/node/base/atomic.pb.h"
+#include "daemon/node/base/proto/atomic.pb.h"
 #include "daemon/node/values/keyspace.h"
 
 namespace torc::node {

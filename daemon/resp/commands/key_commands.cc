@@ -8,7 +8,7 @@
 #include "daemon/resp/commands.h"
 #include "daemon/resp/commands/handlers.h"
 #include "daemon/resp/wire.h"
-#include "storage/key_codec.h"
+#include "storage/keys/key_codec.h"
 
 namespace torc::resp {
 namespace {

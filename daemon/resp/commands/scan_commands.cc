@@ -9,7 +9,7 @@
 #include "daemon/input/number.h"
 #include "daemon/resp/commands/handlers.h"
 #include "daemon/resp/wire.h"
-#include "storage/collection.h"
+#include "storage/types/collection.h"
 
 namespace torc::resp {
 namespace {

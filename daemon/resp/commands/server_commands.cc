@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/glob.h"
+#include "daemon/node/base/util/glob.h"
 #include "daemon/resp/commands.h"
 #include "daemon/resp/commands/handlers.h"
 #include "daemon/resp/wire.h"

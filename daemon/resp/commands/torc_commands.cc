@@ -6,8 +6,8 @@
 
 #include "daemon/resp/commands/handlers.h"
 #include "daemon/resp/wire.h"
-#include "storage/collection.h"
-#include "storage/hlc.h"
+#include "storage/common/hlc.h"
+#include "storage/types/collection.h"
 
 namespace torc::resp {
 namespace {

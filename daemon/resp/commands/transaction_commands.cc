@@ -8,7 +8,7 @@
 #include "daemon/resp/commands.h"
 #include "daemon/resp/commands/handlers.h"
 #include "daemon/resp/wire.h"
-#include "storage/stored_scripts.h"
+#include "storage/types/stored_scripts.h"
 
 namespace torc::resp {
 namespace {

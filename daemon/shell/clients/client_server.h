@@ -17,7 +17,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
 #include "daemon/shell/clients/accounts.h"
 #include "daemon/shell/clients/client_connection.h"
 #include "daemon/shell/clients/client_directory.h"

@@ -7,7 +7,7 @@
 #include <memory>
 #include <utility>
 
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
 #include "daemon/shell/clients/client_server.h"
 
 namespace torc::shell {

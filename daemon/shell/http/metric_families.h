@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/latency.h"
+#include "daemon/node/base/util/latency.h"
 
 namespace torc::shell {
 

@@ -6,11 +6,11 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/frame.h"
+#include "daemon/node/base/messages/frame.h"
 #include "daemon/resp/commands.h"
 #include "daemon/resp/wire.h"
 #include "daemon/shell/http/metric_families.h"
-#include "storage/hlc.h"
+#include "storage/common/hlc.h"
 
 namespace torc::shell {
 namespace {

@@ -8,7 +8,7 @@
 #include <deque>
 #include <string>
 
-#include "daemon/node/base/latency.h"
+#include "daemon/node/base/util/latency.h"
 
 namespace torc::shell {
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <unordered_map>
 
-#include "daemon/node/base/peer.pb.h"
+#include "daemon/node/base/proto/peer.pb.h"
 
 namespace torc::shell {
 

@@ -13,7 +13,7 @@
 #include <string>
 #include <utility>
 
-#include "daemon/node/base/frame.h"
+#include "daemon/node/base/messages/frame.h"
 #include "daemon/shell/peers/datagram_order.h"
 #include "daemon/shell/peers/datagram_seal.h"
 #include "daemon/shell/read_buffer.h"

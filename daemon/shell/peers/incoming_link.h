@@ -11,7 +11,7 @@
 #include <string>
 #include <string_view>
 
-#include "daemon/node/base/frame.h"
+#include "daemon/node/base/messages/frame.h"
 #include "daemon/shell/read_buffer.h"
 #include "daemon/shell/tls_channel.h"
 #include "daemon/shell/uv_handle.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "daemon/node/base/node_config.h"
+#include "daemon/node/base/interface/node_config.h"
 #include "daemon/shell/peers/peer_tls.h"
 #include "daemon/shell/socket_address.h"
 #include "daemon/shell/socket_options.h"

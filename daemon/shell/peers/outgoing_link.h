@@ -15,8 +15,8 @@
 #include <string>
 #include <string_view>
 
-#include "daemon/node/base/channel.h"
-#include "daemon/node/base/frame.h"
+#include "daemon/node/base/interface/channel.h"
+#include "daemon/node/base/messages/frame.h"
 #include "daemon/shell/socket_writer.h"
 #include "daemon/shell/tls_channel.h"
 #include "daemon/shell/uv_handle.h"

@@ -6,7 +6,7 @@
 #include <tuple>
 #include <utility>
 
-#include "daemon/node/base/text.h"
+#include "daemon/node/base/util/text.h"
 #include "daemon/shell/peers/peer_tls.h"
 
 namespace torc::shell {

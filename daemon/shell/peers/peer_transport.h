@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/frame.h"
+#include "daemon/node/base/messages/frame.h"
 #include "daemon/shell/listener.h"
 #include "daemon/shell/peers/cluster_keys.h"
 #include "daemon/shell/peers/incoming_link.h"

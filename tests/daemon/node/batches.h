@@ -5,9 +5,9 @@
 #include <string_view>
 #include <vector>
 
-#include "daemon/node/base/batch_entries.h"
-#include "daemon/node/base/peer.pb.h"
-#include "storage/fixed_bytes.h"
+#include "daemon/node/base/messages/batch_entries.h"
+#include "daemon/node/base/proto/peer.pb.h"
+#include "storage/common/fixed_bytes.h"
 
 namespace torc::node {
 

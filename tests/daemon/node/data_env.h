@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/env.h"
+#include "daemon/node/base/interface/env.h"
 #include "daemon/node/coordinator/coordinator.h"
 #include "daemon/node/repair/healer.h"
 #include "daemon/node/repair/leftover_collector.h"
@@ -21,8 +21,8 @@
 #include "daemon/node/time/expiry_clock.h"
 #include "membership/gossip.h"
 #include "placement/claim.h"
-#include "storage/batch_executor.h"
-#include "storage/memory_engine.h"
+#include "storage/engine/memory_engine.h"
+#include "storage/executor/batch_executor.h"
 #include "tests/daemon/node/batches.h"
 #include "tests/daemon/node/member_names.h"
 #include "tests/daemon/node/node_context.h"

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "daemon/node/operators/status_desk.h"
-#include "storage/hlc.h"
+#include "storage/common/hlc.h"
 #include "tests/daemon/node/batches.h"
 #include "tests/daemon/node/node_harness.h"
 #include "tests/sim/calls.h"

@@ -1,11 +1,11 @@
 // The runtime and the states of a Node, for tests of single parts.
 #pragma once
 
-#include "daemon/node/base/cluster_state.h"
-#include "daemon/node/base/disk_state.h"
-#include "daemon/node/base/health_state.h"
-#include "daemon/node/base/runtime.h"
-#include "daemon/node/base/time_state.h"
+#include "daemon/node/base/runtime/runtime.h"
+#include "daemon/node/base/state/cluster_state.h"
+#include "daemon/node/base/state/disk_state.h"
+#include "daemon/node/base/state/health_state.h"
+#include "daemon/node/base/state/time_state.h"
 
 namespace torc::node {
 

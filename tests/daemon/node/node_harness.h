@@ -14,10 +14,10 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/frame.h"
+#include "daemon/node/base/messages/frame.h"
 #include "daemon/node/node.h"
-#include "storage/batch_executor.h"
-#include "storage/memory_engine.h"
+#include "storage/engine/memory_engine.h"
+#include "storage/executor/batch_executor.h"
 #include "tests/daemon/node/fake_env.h"
 
 namespace torc::node {

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "daemon/node/base/node_config.h"
+#include "daemon/node/base/interface/node_config.h"
 #include "tests/daemon/resp/fixture.h"
 
 namespace torc::resp::permits_test {

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/node_config.h"
+#include "daemon/node/base/interface/node_config.h"
 #include "tests/daemon/resp/fixture.h"
 
 namespace torc::resp::pipeline_test {

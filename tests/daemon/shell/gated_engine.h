@@ -5,7 +5,7 @@
 #include <condition_variable>
 #include <mutex>
 
-#include "storage/memory_engine.h"
+#include "storage/engine/memory_engine.h"
 
 namespace torc::shell {
 

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "daemon/shell/storage_queue.h"
-#include "storage/key_codec.h"
-#include "storage/record.h"
+#include "storage/keys/key_codec.h"
+#include "storage/records/record.h"
 #include "storage/rocks/rocks_engine.h"
 #include "tests/storage/temp_dir.h"
 

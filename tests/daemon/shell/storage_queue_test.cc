@@ -8,8 +8,8 @@
 #include <mutex>
 #include <thread>
 
-#include "storage/memory_engine.h"
-#include "storage/record.h"
+#include "storage/engine/memory_engine.h"
+#include "storage/records/record.h"
 #include "storage/rocks/rocks_engine.h"
 #include "tests/daemon/shell/gated_engine.h"
 #include "tests/storage/temp_dir.h"

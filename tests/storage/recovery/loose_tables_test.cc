@@ -5,8 +5,8 @@
 #include <filesystem>
 #include <map>
 
-#include "storage/key_codec.h"
-#include "storage/record.h"
+#include "storage/keys/key_codec.h"
+#include "storage/records/record.h"
 #include "tests/storage/plain_db.h"
 
 namespace torc::storage::loose_tables_test {

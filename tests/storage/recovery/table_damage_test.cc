@@ -11,15 +11,15 @@
 #include <set>
 #include <thread>
 
-#include "storage/bulk.h"
-#include "storage/key_codec.h"
-#include "storage/purge.h"
+#include "storage/engine/stored_number.h"
+#include "storage/keys/key_codec.h"
+#include "storage/partitions/bulk.h"
+#include "storage/partitions/purge.h"
 #include "storage/recovery/store_opening.h"
 #include "storage/recovery/table_damage.h"
 #include "storage/rocks/checkpoint_reader.h"
 #include "storage/rocks/data_dir.h"
 #include "storage/rocks/rocks_engine.h"
-#include "storage/stored_number.h"
 #include "tests/storage/temp_dir.h"
 
 namespace torc::storage::table_damage_test {

@@ -6,7 +6,7 @@
 #include <iterator>
 #include <string>
 
-#include "storage/key_codec.h"
+#include "storage/keys/key_codec.h"
 #include "storage/rocks/data_dir.h"
 #include "storage/rocks/rocks_engine.h"
 #include "storage/rocks/store_files.h"

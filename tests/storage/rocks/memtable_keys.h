@@ -5,8 +5,8 @@
 #include <random>
 #include <string>
 
-#include "storage/key_codec.h"
-#include "storage/placed_keys.h"
+#include "storage/keys/key_codec.h"
+#include "storage/keys/placed_keys.h"
 
 namespace torc::storage {
 

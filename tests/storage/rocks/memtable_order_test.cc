@@ -12,7 +12,7 @@
 #include <thread>
 #include <vector>
 
-#include "storage/varint.h"
+#include "storage/common/varint.h"
 #include "tests/storage/rocks/memtable_keys.h"
 
 namespace torc::storage::memtable_order_test {

@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <fstream>
 
-#include "storage/key_codec.h"
+#include "storage/keys/key_codec.h"
 #include "storage/rocks/data_dir.h"
 #include "tests/storage/helper_process.h"
 #include "tests/storage/temp_dir.h"

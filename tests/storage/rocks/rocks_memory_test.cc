@@ -4,7 +4,7 @@
 #include <fstream>
 #include <thread>
 
-#include "storage/key_codec.h"
+#include "storage/keys/key_codec.h"
 #include "storage/rocks/rocks_engine.h"
 #include "tests/heap.h"
 #include "tests/storage/temp_dir.h"

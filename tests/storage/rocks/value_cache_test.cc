@@ -8,7 +8,7 @@
 #include <thread>
 #include <vector>
 
-#include "storage/key_codec.h"
+#include "storage/keys/key_codec.h"
 #include "storage/rocks/rocks_engine.h"
 #include "tests/storage/temp_dir.h"
 

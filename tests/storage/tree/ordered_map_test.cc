@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "storage/tree/layout.h"
-#include "storage/varint.h"
+#include "storage/common/varint.h"
+#include "storage/types/tree_layout.h"
 #include "tests/storage/tree/page_store.h"
 
 namespace torc::storage::tree::ordered_map_test {

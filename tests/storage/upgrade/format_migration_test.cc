@@ -11,10 +11,10 @@
 #include <string>
 #include <vector>
 
-#include "storage/hlc.h"
-#include "storage/key_codec.h"
-#include "storage/record.h"
-#include "storage/record.pb.h"
+#include "storage/common/hlc.h"
+#include "storage/keys/key_codec.h"
+#include "storage/records/record.h"
+#include "storage/records/record.pb.h"
 #include "storage/rocks/checkpoint_reader.h"
 #include "storage/rocks/data_dir.h"
 #include "storage/rocks/rocks_engine.h"

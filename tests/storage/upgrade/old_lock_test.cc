@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "storage/reconcile.h"
+#include "storage/records/reconcile.h"
 #include "storage/upgrade/old_record.pb.h"
 
 namespace torc::storage::old_lock_test {

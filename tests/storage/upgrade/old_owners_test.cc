@@ -12,9 +12,9 @@
 #include <utility>
 #include <vector>
 
-#include "storage/batch_executor.h"
-#include "storage/memory_engine.h"
-#include "storage/reconcile.h"
+#include "storage/engine/memory_engine.h"
+#include "storage/executor/batch_executor.h"
+#include "storage/records/reconcile.h"
 #include "tests/storage/any_record.h"
 
 namespace torc::storage::old_owners_test {

@@ -7,9 +7,9 @@
 #include <string>
 #include <string_view>
 
-#include "storage/causal.h"
-#include "storage/fixed_bytes.h"
-#include "storage/varint.h"
+#include "storage/common/fixed_bytes.h"
+#include "storage/common/varint.h"
+#include "storage/records/causal.h"
 
 namespace torc::storage::old_record_test {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "daemon/node/base/request.h"
+#include "daemon/node/base/interface/request.h"
 #include "daemon/node/values/lua/sandbox.h"
 
 namespace torc::node::lua {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "daemon/node/values/types/stored_collection.h"
-#include "storage/field_lifetimes.h"
+#include "storage/types/field_lifetimes.h"
 
 namespace torc::node::commands {
 

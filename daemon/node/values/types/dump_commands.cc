@@ -13,7 +13,7 @@
 #include "daemon/node/values/types/string_value.h"
 #include "daemon/rdb/value_reader.h"
 #include "daemon/rdb/writer.h"
-#include "storage/fixed_bytes.h"
+#include "storage/common/fixed_bytes.h"
 
 namespace torc::node::commands {
 namespace {

@@ -10,8 +10,8 @@
 #include <unordered_map>
 #include <vector>
 
-#include "daemon/node/base/glob.h"
-#include "daemon/node/base/key_hash.h"
+#include "daemon/node/base/util/glob.h"
+#include "daemon/node/base/util/key_hash.h"
 #include "daemon/node/values/call.h"
 
 namespace torc::node::commands {

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "storage/field_lifetimes.h"
+#include "storage/types/field_lifetimes.h"
 
 namespace torc::node::commands {
 

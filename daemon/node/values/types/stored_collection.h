@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "daemon/node/values/types/helpers.h"
-#include "storage/tree/layout.h"
 #include "storage/tree/ordered_map.h"
+#include "storage/types/tree_layout.h"
 
 namespace torc::node::commands {
 

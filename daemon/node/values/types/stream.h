@@ -1,4 +1,4 @@
-// Stream: a stream with its consumer groups (storage/stream.h). Look-ups of one thing see the
+// Stream: a stream with its consumer groups (storage/types/stream.h). Look-ups of one thing see the
 // changes so far; ranges and counts see the stream as it was. Nothing is stored before store().
 // Pure.
 #pragma once
@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "daemon/node/values/types/stored_collection.h"
-#include "storage/stream.h"
+#include "storage/types/stream.h"
 
 namespace torc::node::commands {
 

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/node_config.h"
+#include "daemon/node/base/interface/node_config.h"
 
 namespace torc::node::commands {
 namespace {

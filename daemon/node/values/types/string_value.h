@@ -1,6 +1,6 @@
-// StringValue: the string at a key, flat or in pages (storage/paged_string.h). A command pays for
-// the bytes that it names. What cannot be read is empty or zeros, and makes the call void. A write
-// ends the object's use, and all views. Pure.
+// StringValue: the string at a key, flat or in pages (storage/types/paged_string.h). A command pays
+// for the bytes that it names. What cannot be read is empty or zeros, and makes the call void. A
+// write ends the object's use, and all views. Pure.
 #pragma once
 
 #include <functional>
@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "daemon/node/values/types/stored_collection.h"
-#include "storage/paged_string.h"
+#include "storage/types/paged_string.h"
 
 namespace torc::node::commands {
 

@@ -5,10 +5,10 @@
 #include <map>
 #include <string>
 
-#include "storage/decision.h"
-#include "storage/intent.h"
-#include "storage/placed_keys.h"
-#include "storage/stored_scripts.h"
+#include "storage/keys/placed_keys.h"
+#include "storage/transactions/decision.h"
+#include "storage/transactions/intent.h"
+#include "storage/types/stored_scripts.h"
 #include "storage/upgrade/old_record.pb.h"
 
 namespace torc::ctl::stored_keys_test {

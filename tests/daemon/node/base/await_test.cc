@@ -1,4 +1,4 @@
-#include "daemon/node/base/await.h"
+#include "daemon/node/base/runtime/await.h"
 
 #include <doctest/doctest.h>
 

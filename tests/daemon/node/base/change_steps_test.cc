@@ -1,8 +1,8 @@
-#include "daemon/node/base/change_steps.h"
+#include "daemon/node/base/interface/change_steps.h"
 
 #include <doctest/doctest.h>
 
-#include "daemon/node/base/plan.pb.h"
+#include "daemon/node/base/proto/plan.pb.h"
 
 namespace torc::node::change_steps_test {
 namespace {

@@ -1,4 +1,4 @@
-#include "daemon/node/base/cluster_view.h"
+#include "daemon/node/base/state/cluster_view.h"
 
 #include <doctest/doctest.h>
 

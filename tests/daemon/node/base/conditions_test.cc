@@ -1,4 +1,4 @@
-#include "daemon/node/base/conditions.h"
+#include "daemon/node/base/runtime/conditions.h"
 
 #include <doctest/doctest.h>
 

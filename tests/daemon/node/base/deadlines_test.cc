@@ -1,4 +1,4 @@
-#include "daemon/node/base/deadlines.h"
+#include "daemon/node/base/runtime/deadlines.h"
 
 #include <doctest/doctest.h>
 #include <rapidcheck.h>

@@ -1,4 +1,4 @@
-#include "daemon/node/base/durable_counter.h"
+#include "daemon/node/base/util/durable_counter.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "daemon/node/base/fiber.h"
+#include "daemon/node/base/runtime/fiber.h"
 
 #include <doctest/doctest.h>
 

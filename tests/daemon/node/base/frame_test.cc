@@ -1,4 +1,4 @@
-#include "daemon/node/base/frame.h"
+#include "daemon/node/base/messages/frame.h"
 
 #include <doctest/doctest.h>
 #include <rapidcheck.h>
@@ -6,7 +6,7 @@
 
 #include <vector>
 
-#include "daemon/node/base/batch_entries.h"
+#include "daemon/node/base/messages/batch_entries.h"
 #include "membership/gossip.h"
 
 namespace torc::node::frame_test {

@@ -1,4 +1,4 @@
-#include "daemon/node/base/glob.h"
+#include "daemon/node/base/util/glob.h"
 
 #include <doctest/doctest.h>
 

@@ -1,10 +1,10 @@
-#include "daemon/node/base/key_log.h"
+#include "daemon/node/base/shared/key_log.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 
-#include "storage/hlc.h"
+#include "storage/common/hlc.h"
 
 namespace torc::node::key_log_test {
 namespace {

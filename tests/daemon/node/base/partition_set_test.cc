@@ -1,4 +1,4 @@
-#include "daemon/node/base/partition_set.h"
+#include "daemon/node/base/state/partition_set.h"
 
 #include <doctest/doctest.h>
 #include <rapidcheck.h>

@@ -1,8 +1,8 @@
-#include "daemon/node/base/purge_fence.h"
+#include "daemon/node/base/shared/purge_fence.h"
 
 #include <doctest/doctest.h>
 
-#include "daemon/node/base/durable_counter.h"
+#include "daemon/node/base/util/durable_counter.h"
 #include "tests/daemon/node/fake_env.h"
 
 namespace torc::node::purge_fence_test {

@@ -1,4 +1,4 @@
-#include "daemon/node/base/semaphore.h"
+#include "daemon/node/base/util/semaphore.h"
 
 #include <doctest/doctest.h>
 #include <rapidcheck.h>

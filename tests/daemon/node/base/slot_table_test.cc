@@ -1,4 +1,4 @@
-#include "daemon/node/base/slot_table.h"
+#include "daemon/node/base/util/slot_table.h"
 
 #include <doctest/doctest.h>
 

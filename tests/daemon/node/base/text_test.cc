@@ -1,4 +1,4 @@
-#include "daemon/node/base/text.h"
+#include "daemon/node/base/util/text.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "daemon/node/base/throttle.h"
+#include "daemon/node/base/shared/throttle.h"
 
 #include "tests/daemon/node/moves/receiver_bench.h"
 

@@ -1,4 +1,4 @@
-#include "daemon/node/base/token_bucket.h"
+#include "daemon/node/base/util/token_bucket.h"
 
 #include <doctest/doctest.h>
 

@@ -7,9 +7,9 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/key_log.h"
-#include "storage/decision.h"
-#include "storage/hlc.h"
+#include "daemon/node/base/shared/key_log.h"
+#include "storage/common/hlc.h"
+#include "storage/transactions/decision.h"
 #include "tests/sim/calls.h"
 
 namespace torc::node::run_test {

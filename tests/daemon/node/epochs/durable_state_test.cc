@@ -3,7 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "daemon/node/identity/identity.pb.h"
-#include "storage/engine.h"
+#include "storage/engine/engine.h"
 #include "tests/daemon/node/fake_env.h"
 
 namespace torc::node::durable_state_test {

@@ -3,7 +3,7 @@
 #include <map>
 #include <set>
 
-#include "daemon/node/base/durable_counter.h"
+#include "daemon/node/base/util/durable_counter.h"
 #include "tests/daemon/node/moves/receiver_bench.h"
 
 namespace torc::node::copy_receiver_test {

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <string>
 
-#include "daemon/node/base/owners.h"
+#include "daemon/node/base/state/owners.h"
 #include "membership/topology.h"
 
 namespace torc::node::copy_rules_test {

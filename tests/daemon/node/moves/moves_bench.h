@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/peer.pb.h"
-#include "daemon/node/base/throttle.h"
+#include "daemon/node/base/proto/peer.pb.h"
+#include "daemon/node/base/shared/throttle.h"
 #include "daemon/node/time/expiry_clock.h"
 #include "membership/gossip.h"
 #include "tests/daemon/node/fake_env.h"

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "daemon/node/base/owners.h"
+#include "daemon/node/base/state/owners.h"
 #include "tests/daemon/node/fake_env.h"
 
 namespace torc::node::abort_report_test {

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "storage/key_codec.h"
+#include "storage/keys/key_codec.h"
 #include "tests/daemon/node/data_env.h"
 
 namespace torc::node::handoff_test {

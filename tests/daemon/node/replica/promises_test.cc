@@ -6,7 +6,7 @@
 #include <chrono>
 #include <random>
 
-#include "storage/hlc.h"
+#include "storage/common/hlc.h"
 
 namespace torc::node::promises_test {
 namespace {

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "storage/key_codec.h"
-#include "storage/record.h"
+#include "storage/keys/key_codec.h"
+#include "storage/records/record.h"
 
 namespace torc::node::page_join_test {
 namespace {

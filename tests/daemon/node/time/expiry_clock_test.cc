@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "daemon/node/base/durable_counter.h"
+#include "daemon/node/base/util/durable_counter.h"
 #include "tests/daemon/node/data_env.h"
 
 namespace torc::node::expiry_clock_test {

@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "storage/field_lifetimes.h"
+#include "storage/types/field_lifetimes.h"
 #include "tests/sim/calls.h"
 #include "tests/storage/tree/page_store.h"
 

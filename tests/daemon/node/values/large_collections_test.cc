@@ -13,9 +13,9 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/node_config.h"
+#include "daemon/node/base/interface/node_config.h"
 #include "daemon/node/values/steps.h"
-#include "storage/tree/layout.h"
+#include "storage/types/tree_layout.h"
 #include "tests/sim/calls.h"
 #include "tests/storage/tree/page_store.h"
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "daemon/node/values/steps.h"
-#include "storage/paged_string.h"
+#include "storage/types/paged_string.h"
 #include "tests/sim/calls.h"
 #include "tests/storage/tree/page_store.h"
 

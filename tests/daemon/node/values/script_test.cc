@@ -9,7 +9,7 @@
 #include "daemon/node/values/lua/compiler.h"
 #include "daemon/node/values/lua/script.h"
 #include "daemon/node/values/steps.h"
-#include "storage/stored_scripts.h"
+#include "storage/types/stored_scripts.h"
 #include "tests/sim/calls.h"
 
 namespace torc::node::script_test {

@@ -1,0 +1,121 @@
+// The entries of a pb::Batch and of a pb::BatchReply: all that a coordinator and a replica say to
+// each other about a key. Each is a fixed head and the bytes that it counts, read in place. Pure.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <string>
+#include <string_view>
+
+#include "daemon/node/base/interface/request.h"
+#include "daemon/node/base/interface/rules.h"
+#include "daemon/node/base/state/cluster_view.h"
+#include "storage/keys/placed_keys.h"
+#include "storage/requests/request.h"
+
+namespace torc::node {
+
+// So many entries are one batch, or fewer of so many bytes.
+constexpr size_t kBatchEntriesMax = 256;
+constexpr size_t kBatchBytesMax = 64 << 10;
+
+// An intent with two of the largest values, and its head. With the largest key it fits a frame.
+constexpr size_t kRecordBytesMax = 2 * kValueBytesMax + (512 << 10);
+constexpr size_t kStoredKeyBytesMax = kKeyBytesMax + storage::kPlacedKeyBytes;
+
+// Names one round on one key, so that late replies count for no other.
+using RoundId = uint64_t;
+
+enum class Verb : uint8_t {
+  kRead,
+  kAsk,         // for a promise, and what is stored
+  kRenew,       // all locks of a ballot, so it has no key; not answered
+  kRelease,     // one lock; not answered
+  kNotice,      // releases: the intent of this ballot has committed; not answered
+  kCheck,       // releases, and is refused if a store would be
+  kIsReplaced,  // is refused unless there was a notice of a later intent
+  kStore,       // obeys the promise
+  kIntend,      // the same, and keeps the lock for another lease
+  kSettle,      // obeys the promise, and changes nothing, so it may use the disk's reserve
+  kWeak,        // passes any promise: the last writer wins
+  kRepair,      // passes any promise: a majority holds the record
+};
+constexpr bool carries_record(Verb verb) {
+  return verb >= Verb::kStore;
+}
+
+#pragma pack(push, 1)
+
+// The key follows, and then the record.
+struct RequestHead {
+  RoundId round = 0;
+  // kRead: a count of the owner's writes, after which the key is to be steady; 0: none.
+  // Any other without a record: the ballot (HLC).
+  // kStore, kIntend, kSettle: it builds on a value that expires then, and is refused if that is
+  // past for ever here; 0: never. kRepair: the record was read from replicas that were all closed
+  // up to here (purge_fence.h).
+  uint64_t time = 0;
+  uint32_t key_bytes = 0;
+  uint32_t record_bytes = 0;  // that follow; of kRead and kAsk: that the answer may have
+  uint16_t lease_ms = 0;      // for so long the promise is a lock
+  Verb verb = Verb::kRead;
+  storage::Wanted wanted = storage::Wanted::kWhole;  // kIfTyped: a blind write asks
+  uint8_t may_retry = 0;  // kAsk: should its store be refused, it needs the log of the key
+  // kAsk: its lock stops reads, too; kRead: such a hold stops it; kRenew: its command runs long.
+  uint8_t holds = 0;
+  uint8_t gives_way = 0;  // kAsk: it waits for no lock
+  // kStore, kSettle, kCheck: it ends a write that has asked before a flush, and counts as before
+  // it.
+  uint8_t passes_flush = 0;
+};
+
+// The record, or its head, follows.
+struct ReplyHead {
+  enum Status : uint8_t {
+    kOk,
+    kRefused,   // by a promise, the floor, the fence or the time; the reply's clock is above these
+    kMustRead,  // the key is not for a blind or weak write. An ask has its promise all the same
+    kHeld,      // an ask that gives way would have to wait; a read has met a hold that has lapsed
+    kLater,     // nothing was done: the epochs differ, the disk is in doubt, or a queue is full
+    kDiskFull,
+    kWaits,   // an ask, for the lock of a command that runs long; its answer follows
+    kFailed,  // storage has, or the entry is invalid
+  };
+  RoundId round = 0;
+  uint32_t record_bytes = 0;  // of the whole record; 0: absent
+  uint32_t kept_bytes = 0;    // that follow; none if not even the head may
+  Status status = kOk;
+  uint8_t existed = 0;  // of a weak deletion: the key had a value
+  // Of a read: the key may have been written since its count. Of an ask: a lapsed hold is on it.
+  uint8_t is_unsteady = 0;
+  uint8_t is_noticed = 0;  // the record is an intent that has committed
+};
+
+#pragma pack(pop)
+
+// The last flush that the sender of this entry must know. Recovery aborts a transaction whose
+// intents were flushed, even one that was acknowledged; so a decision is told only behind them all.
+inline uint64_t flush_for(const ClusterView& view, const RequestHead& head, std::string_view key,
+                          RuleSet rules) {
+  if (head.passes_flush != 0 || view.last_flush() == 0) return 0;
+  return storage::is_decision_key(key) && rules.keeps(Rule::kDecideAfterFlush)
+             ? view.last_flush()
+             : view.last_flush_of(key);
+}
+
+template <typename Head>
+void append_entry(std::string& entries, const Head& head, std::string_view first,
+                  std::string_view second = {}) {
+  const size_t size = entries.size();
+  entries.resize_and_overwrite(size + sizeof head + first.size() + second.size(),
+                               [&](char* bytes, size_t new_size) {
+                                 std::memcpy(bytes + size, &head, sizeof head);
+                                 char* const next = bytes + size + sizeof head;
+                                 std::ranges::copy(second, std::ranges::copy(first, next).out);
+                                 return new_size;
+                               });
+}
+
+}  // namespace torc::node

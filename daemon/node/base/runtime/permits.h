@@ -1,0 +1,48 @@
+// Permits: the semaphores of a Node. Whatever has more than kSmallBytesMax holds a permit for its
+// size. Work takes them in the order in which they stand here, after that of its client
+// (resp/budget.h), so none waits for another in a circle. Owned by the Runtime.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+
+#include "daemon/node/base/util/semaphore.h"
+
+namespace torc::node {
+
+struct Permits {
+  // Small writes share the log with large ones, and wait for so many bytes of them.
+  static constexpr size_t kWriteBytesMax = 16 << 20;
+
+  explicit Permits(size_t bytes_each)
+      : records(bytes_each),
+        pages(bytes_each),
+        repairs(bytes_each),
+        serving(bytes_each),
+        arrivals(bytes_each),
+        writes(std::min(bytes_each, kWriteBytesMax)) {}
+
+  Semaphore records;   // that commands read and write back
+  Semaphore pages;     // of large collections, that commands go through
+  Semaphore repairs;   // the same for heals, which can take minutes on a slow link
+  Semaphore serving;   // records that other daemons read, until they have pulled them
+  Semaphore arrivals;  // all else that is pulled; a write until it is durable
+  Semaphore writes;    // in the queue of the disk
+  // These two count scripts: those that pause, and of these the ones with much memory.
+  Semaphore scripts{16};
+  Semaphore large_scripts{1};
+
+  // As Semaphore::grant().
+  bool grant() {
+    bool has_granted = false;
+    for (Semaphore* const one :
+         {&writes, &arrivals, &serving, &repairs, &pages, &records, &large_scripts, &scripts})
+      has_granted |= one->grant();
+    return has_granted;
+  }
+  size_t held() const {
+    return records.held() + pages.held() + repairs.held() + serving.held() + arrivals.held();
+  }
+};
+
+}  // namespace torc::node

@@ -1,0 +1,75 @@
+#include "storage/partitions/page.h"
+
+#include <utility>
+
+#include "storage/keys/placed_keys.h"
+#include "storage/partitions/visit_records.h"
+#include "storage/records/causal.h"
+#include "storage/types/field_lifetimes.h"
+
+namespace torc::storage {
+namespace {
+
+// Values are read along with their keys.
+constexpr size_t kReadBytesMax = 1 << 20;
+
+// Without the values' bytes.
+std::string encode_outline(RecordView record) {
+  record.value = {};
+  record.is_shed = false;  // the same record, whichever owners still have the bytes
+  if (record.causal.empty()) return encode(record);
+  auto causal = CausalValue::parse(record.causal);
+  causal->drop_bytes();
+  const std::string outline = causal->encode();
+  record.causal = outline;
+  return encode(record);
+}
+
+// Only a comparison needs the log of writes, which is most of a tombstone.
+void add_outline(PageKeys& keys, const StoredRecord& stored, const ReadPage& request) {
+  RecordView record = stored.record;
+  if (request.now_ms != 0) record.log = {};
+  if (request.shows_first_expiry)
+    record.expiry_ms = first_expiry(record.expiry_ms, record.type, record.value);
+  const bool is_head = !record.is_shed && record.causal.empty() &&
+                       record.log.size() == stored.record.log.size() &&
+                       record.expiry_ms == stored.record.expiry_ms;
+  if (!is_head) return keys.add(stored.key.key, encode_outline(record));
+  keys.add(stored.key.key, stored.encoded.substr(0, stored.encoded.size() - record.value.size()));
+}
+
+}  // namespace
+
+Result<ReadPageResult> read_page(Engine& engine, const ReadPage& request) {
+  ReadPageResult page;
+  size_t read_bytes = 0;
+  size_t counted = 0;
+  const auto is_full = [&] {
+    return read_bytes > 0 &&
+           (counted >= request.keys_max || page.keys.bytes() >= request.bytes_max ||
+            read_bytes >= kReadBytesMax);
+  };
+  std::optional<uint32_t> met_pages;  // of a collection, at this position
+  const auto visit = [&](const StoredRecord& stored) {
+    read_bytes += stored.encoded.size();
+    if (request.now_ms != 0 && is_page_key(stored.key.key)) {
+      met_pages = stored.key.position;
+      return false;
+    }
+    counted += request.now_ms == 0 || stored.record.is_live(request.now_ms);
+    add_outline(page.keys, stored, request);
+    page.is_cut = page.keys.bytes() >= kPositionBytesMax;
+    return !page.is_cut;
+  };
+  auto next = visit_records(engine, request.partition, request.from, kPositionsEnd, is_full, visit,
+                            request.after);
+  while (next && met_pages) {
+    next = visit_records(engine, request.partition, *std::exchange(met_pages, {}), kPositionsEnd,
+                         is_full, visit, behind_page_keys());
+  }
+  if (!next) return std::unexpected(next.error());
+  page.next = *next;
+  return page;
+}
+
+}  // namespace torc::storage
