@@ -125,10 +125,10 @@ void Node::Impl::take(pb::Envelope& message, bool tells_health, Permit permit) {
     case Message::kJournalReply:
       if (tracker_) tracker_->on_journal(message);
       return;
-    case Message::kPage:
-      return page_server_.on_request(message);
-    case Message::kPageReply:
-      return pages_.on_reply(message);
+    case Message::kRange:
+      return range_server_.on_request(message);
+    case Message::kRangeReply:
+      return ranges_.on_reply(message);
     case Message::kHandoffReply:
       return stand_ins_.on_reply(message);
     case Message::kGossip:
@@ -333,14 +333,14 @@ void Node::Impl::count(Request& request) {
   Chain* const chain = chain_of(request);
   if (chain == nullptr || std::exchange(chain->is_counted, true)) return;
   const Instant now = runtime_.now.at;
-  if (const auto* get = std::get_if<GetRequest>(&request)) {
+  if (const auto* get = std::get_if<RecordRequest>(&request)) {
     hot_keys_.note(get->key, get->commands, now);
   } else if (const auto* put = std::get_if<PutRequest>(&request)) {
     hot_keys_.note(put->key, put->commands, now);
   } else if (const auto* causal = std::get_if<CausalPutRequest>(&request)) {
     hot_keys_.note(causal->key, 1, now);
-  } else if (const auto* atomic = std::get_if<AtomicRequest>(&request)) {
-    hot_keys_.note(atomic->key, 1, now);
+  } else if (const auto* single = std::get_if<StepsRequest>(&request)) {
+    hot_keys_.note(single->key, 1, now);
   }
 }
 
@@ -484,7 +484,7 @@ void Node::Impl::follow_up() {
     service_.look();
     coordinator_.on_doubt_changed();
     replica_.forget_promises();
-    pages_.restart(true);
+    ranges_.restart(true);
     repairer_.on_doubt_changed();
   }
   if (rack_check_.is_due() && is_member() && !disk_.is_doubtful && !disk_doubt_.lacks_epoch() &&
@@ -528,7 +528,7 @@ void Node::Impl::follow_end() {
   if (const auto& view = cluster_.dismissal_view;
       view != nullptr && std::exchange(followed_dismissal_, view->epoch()) != view->epoch()) {
     coordinator_.on_view_changed();
-    pages_.restart(false);
+    ranges_.restart(false);
     follow_up();
   }
   if (cluster_.dismissal != nullptr) proposer_.on_dismissed(*cluster_.dismissal);
@@ -627,7 +627,7 @@ void Node::Impl::follow_epoch() {
   proposer_.on_view_changed();
   flusher_.on_view_changed();
   coordinator_.on_view_changed();
-  pages_.restart(false);
+  ranges_.restart(false);
 }
 
 void Node::Impl::on_layout_changed(const ClusterView* before) {

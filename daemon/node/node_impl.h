@@ -61,7 +61,7 @@
 #include "daemon/node/pubsub/notifier.h"
 #include "daemon/node/repair/reaper.h"
 #include "daemon/node/repair/repairer.h"
-#include "daemon/node/replica/page_server.h"
+#include "daemon/node/replica/range_server.h"
 #include "daemon/node/replica/replica.h"
 #include "daemon/node/scans/random_key.h"
 #include "daemon/node/scans/scanner.h"
@@ -269,13 +269,14 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   DiskGuard disk_guard_{runtime_, disk_};
   Replica replica_{runtime_, cluster_,   disk_,       clock_, expiry_clock_,
                    fence_,   ownership_, disk_guard_, *this,  *this};
-  PageServer page_server_{runtime_, cluster_, disk_, expiry_clock_, ownership_, disk_guard_, *this};
+  RangeServer range_server_{runtime_,   cluster_,    disk_, expiry_clock_,
+                            ownership_, disk_guard_, *this};
   Links links_{runtime_, cluster_, health_};
   StandIns stand_ins_{runtime_, cluster_, health_};
   Coordinator coordinator_{runtime_,      cluster_, time_,     health_,    disk_, clock_,
                            expiry_clock_, links_,   redialer_, stand_ins_, *this, *this};
-  Pages pages_{runtime_, cluster_, time_, expiry_clock_, links_, redialer_, *this};
-  Scanner scanner_{runtime_, cluster_, pages_};
+  RangeFetcher ranges_{runtime_, cluster_, time_, expiry_clock_, links_, redialer_, *this};
+  Scanner scanner_{runtime_, cluster_, ranges_};
   Broker broker_{runtime_, cluster_};
   Notifier notifier_{runtime_, cluster_, broker_};
   Sentinel sentinel_{runtime_, cluster_, broker_};
@@ -296,14 +297,14 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
                               cutover_,
                               throttle_,
                               [this](uint32_t partition, std::function<void()> then) {
-                                repairer_.settler().settle(partition, std::move(then));
+                                repairer_.merge_healer().heal(partition, std::move(then));
                               }};
   CopySource copy_source_{runtime_, cluster_, disk_, expiry_clock_, keeper_, throttle_};
   CatchUp catch_up_{runtime_, cluster_, health_, disk_, fence_};
   Cleanup cleanup_{runtime_, cluster_, health_};
   Repairer repairer_{runtime_,  cluster_, time_,
                      health_,   disk_,    expiry_clock_,
-                     fence_,    replica_, {runtime_, coordinator_, pages_, stand_ins_},
+                     fence_,    replica_, {runtime_, coordinator_, ranges_, stand_ins_},
                      throttle_, *this};
   Reaper reaper_{runtime_, cluster_, disk_, expiry_clock_, replica_, coordinator_};
   MoveLog move_log_{runtime_, cluster_};

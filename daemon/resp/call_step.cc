@@ -21,9 +21,9 @@ node::Caller caller_of(Connection& connection) {
           .is_tracked = connection.next_tracking().tracks_reads()};
 }
 
-pb::AtomicStep& add_call_step(pb::AtomicCommand& command, const node::Caller& caller,
-                              std::string words, bool is_read_only) {
-  pb::AtomicStep& step = *command.add_steps();
+pb::Step& add_call_step(pb::StepList& command, const node::Caller& caller, std::string words,
+                        bool is_read_only) {
+  pb::Step& step = *command.add_steps();
   step.set_value(std::move(words));
   step.set_is_read_only(is_read_only);
   step.set_wants_value(is_read_only);
@@ -35,17 +35,17 @@ pb::AtomicStep& add_call_step(pb::AtomicCommand& command, const node::Caller& ca
   return step;
 }
 
-node::AtomicRequest step_for_read(const node::GetRequest& get, node::Caller caller,
-                                  std::string words) {
-  node::AtomicRequest atomic{get.key, {}, get.level};
-  atomic.is_single_read = true;
+node::StepsRequest step_for_read(const node::RecordRequest& get, node::Caller caller,
+                                 std::string words) {
+  node::StepsRequest single{get.key, {}, get.level};
+  single.is_single_read = true;
   caller.database = storage::database_of(get.key);
-  add_call_step(atomic.command, caller, std::move(words), true);
-  return atomic;
+  add_call_step(single.command, caller, std::move(words), true);
+  return single;
 }
 
-node::AtomicRequest steps_for_get(const node::GetRequest& get, node::Protocol protocol,
-                                  bool with_expiry) {
+node::StepsRequest steps_for_get(const node::RecordRequest& get, node::Protocol protocol,
+                                 bool with_expiry) {
   const auto words_of = [&get](std::string_view command) {
     storage::CollectionWriter words;
     words.add(command);
@@ -55,9 +55,9 @@ node::AtomicRequest steps_for_get(const node::GetRequest& get, node::Protocol pr
   const node::Caller caller{.protocol = protocol,
                             .database = storage::database_of(get.key),
                             .is_tracked = get.chain.is_tracked};
-  node::AtomicRequest atomic = step_for_read(get, caller, words_of(get.is_mget ? "MGET" : "GET"));
-  if (with_expiry) add_call_step(atomic.command, caller, words_of("PEXPIRETIME"), true);
-  return atomic;
+  node::StepsRequest single = step_for_read(get, caller, words_of(get.is_mget ? "MGET" : "GET"));
+  if (with_expiry) add_call_step(single.command, caller, words_of("PEXPIRETIME"), true);
+  return single;
 }
 
 }  // namespace torc::resp

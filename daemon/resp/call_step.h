@@ -16,14 +16,14 @@ uint64_t next_seed(Connection& connection);
 node::Caller caller_of(Connection& connection);
 
 // Adds a step that has these packed words. The inverse of node::Caller::of().
-pb::AtomicStep& add_call_step(pb::AtomicCommand& command, const node::Caller& caller,
-                              std::string words, bool is_read_only);
+pb::Step& add_call_step(pb::StepList& command, const node::Caller& caller, std::string words,
+                        bool is_read_only);
 
 // In place of a read whose value only the Node can work on: with the words of its command.
-node::AtomicRequest step_for_read(const node::GetRequest& get, node::Caller caller,
-                                  std::string words);
+node::StepsRequest step_for_read(const node::RecordRequest& get, node::Caller caller,
+                                 std::string words);
 // The same for GET or for one key of MGET, and then PEXPIRETIME if it is `with_expiry`.
-node::AtomicRequest steps_for_get(const node::GetRequest& get, node::Protocol protocol,
-                                  bool with_expiry);
+node::StepsRequest steps_for_get(const node::RecordRequest& get, node::Protocol protocol,
+                                 bool with_expiry);
 
 }  // namespace torc::resp

@@ -49,7 +49,7 @@ void drop_repeated(const Arguments& arguments, std::vector<size_t>& keys) {
 bool is_too_large(const node::Reply& reply) {
   if (const auto* const error = std::get_if<node::ErrorReply>(&reply))
     return error->code == node::ErrorReply::kTooBig;
-  const std::string& error = std::get<node::AtomicReply>(reply).outcome.steps(0).error();
+  const std::string& error = std::get<node::StepsReply>(reply).outcome.steps(0).error();
   return error == node::kTooMuch || error == node::kTooMuchWork;
 }
 
@@ -146,12 +146,12 @@ MultiKeyCommand::Part MultiKeyCommand::next_single(const Arguments& arguments,
   const std::string_view key = arguments[i];
   if (verb_ != Verb::kSet && verb_ != Verb::kDelete) {
     const bool is_tracked = verb_ != Verb::kWatch && connection.tracking.tracks_reads();
-    return {node::GetRequest{.key = connection.stored_key(key),
-                             .level = level_,
-                             .wanted = node::ValueKind::kAny,
-                             .chain = {.is_tracked = is_tracked},
-                             .is_watch = verb_ == Verb::kWatch,
-                             .is_mget = verb_ == Verb::kGet},
+    return {node::RecordRequest{.key = connection.stored_key(key),
+                                .level = level_,
+                                .wanted = node::ValueKind::kAny,
+                                .chain = {.is_tracked = is_tracked},
+                                .is_watch = verb_ == Verb::kWatch,
+                                .is_mget = verb_ == Verb::kGet},
             part_rendering(), key.size()};
   }
   node::PutRequest put;
@@ -179,7 +179,7 @@ bool MultiKeyCommand::retries_after(const node::Reply& reply) {
 
 void MultiKeyCommand::count_reads(const node::Reply& reply, CommandCount& count) const {
   if (!reads() || is_failure(reply)) return;
-  const std::string& answer = std::get<node::AtomicReply>(reply).outcome.steps(0).value();
+  const std::string& answer = std::get<node::StepsReply>(reply).outcome.steps(0).value();
   const size_t hits = verb_ == Verb::kGet ? strings_in(answer) : split_header(answer).number;
   count.hits += hits;
   count.misses += step_keys_ - hits;

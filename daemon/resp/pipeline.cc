@@ -28,7 +28,7 @@ node::Reply refused_at_stop() {
 }
 
 // TYPE has none, and a weak read is to stay one round.
-bool has_work(const node::GetRequest& get) {
+bool has_work(const node::RecordRequest& get) {
   return get.wanted == node::ValueKind::kPlain && get.level == node::Level();
 }
 
@@ -78,7 +78,8 @@ void Pipeline::add(Rendering rendering, Protocol protocol, node::Request&& reque
 void Pipeline::add_call(ReadCall call, Protocol protocol, node::Request&& request, size_t bytes) {
   waiting_bytes_ += call.words.size();
   calls_.push_back(std::move(call));
-  const bool reads_string = std::get<node::GetRequest>(request).wanted == node::ValueKind::kPlain;
+  const bool reads_string =
+      std::get<node::RecordRequest>(request).wanted == node::ValueKind::kPlain;
   add(Rendering::kCall, protocol, std::move(request), bytes);
   if (meets_pages_ && reads_string) leave_to_node(end() - 1);
 }
@@ -94,7 +95,7 @@ void Pipeline::add_transaction(Exec exec, Protocol protocol, size_t bytes) {
   for (node::Request& question : exec.questions)
     add(Rendering::kQuestion, protocol, std::move(question), std::exchange(bytes, 0));
   if (exec.request) return add(Rendering::kTransaction, protocol, *std::move(exec.request), bytes);
-  push(Rendering::kTransaction, protocol).content = node::Reply(node::AtomicReply{});
+  push(Rendering::kTransaction, protocol).content = node::Reply(node::StepsReply{});
   flush();
 }
 
@@ -132,15 +133,15 @@ Pipeline::Entry& Pipeline::push(Rendering rendering, Protocol protocol) {
 }
 
 void Pipeline::enqueue(Entry& added, node::Request&& request, size_t bytes) {
-  const pb::AtomicCommand* const command = node::command_of(request);
+  const pb::StepList* const command = node::command_of(request);
   if (command != nullptr)
-    bytes += static_cast<size_t>(command->steps_size()) * node::AtomicRequest::kStepBytes;
+    bytes += static_cast<size_t>(command->steps_size()) * node::StepsRequest::kStepBytes;
   request_bytes_ += added.request_bytes = bytes;
   added.state = State::kReady;
   added.only_reads =
       command != nullptr
           ? node::only_reads(*command)
-          : node::is_one_of<node::GetRequest, node::ScanRequest, node::KeysRequest>(request);
+          : node::is_one_of<node::RecordRequest, node::ScanRequest, node::KeysRequest>(request);
   if (std::holds_alternative<node::TransactionRequest>(request)) {
     added.sort = Sort::kTransaction;
   } else if (node::chain_of(request) != nullptr) {
@@ -248,13 +249,12 @@ void Pipeline::submit(uint32_t sequence, bool has_next) {
     chain->deadline = burst_.deadline();
   }
   // A request whose value may be large is kept for a second try.
-  if (auto* const get = std::get_if<node::GetRequest>(&request)) {
+  if (auto* const get = std::get_if<node::RecordRequest>(&request)) {
     get->bytes_max = bytes_max;
     get->commands = 1 + next.sharers;
     return env_.submit(id_of(sequence), *get);
   }
-  if (pb::AtomicCommand* const command = node::command_of(request);
-      command && next.may_need_permit) {
+  if (pb::StepList* const command = node::command_of(request); command && next.may_need_permit) {
     command->set_returned_bytes_max(bytes_max);
     return env_.submit(id_of(sequence), node::Request(request));
   }
@@ -284,7 +284,7 @@ void Pipeline::on_reply(node::RequestId id, node::Reply&& reply) {
     } else {
       wait_for_permit(sequence, large->bytes);
       if (running.rendering == Rendering::kCall && large->bytes > node::kQuickWorkMax &&
-          has_work(std::get<node::GetRequest>(std::get<node::Request>(running.content)))) {
+          has_work(std::get<node::RecordRequest>(std::get<node::Request>(running.content)))) {
         leave_to_node(sequence);
       }
     }
@@ -308,7 +308,7 @@ void Pipeline::on_reply(node::RequestId id, node::Reply&& reply) {
 
 void Pipeline::skip(node::RequestId id) {
   const auto sequence = static_cast<uint32_t>(id);
-  complete(sequence, node::AtomicReply{});
+  complete(sequence, node::StepsReply{});
   entry(sequence).content = std::string();
   go_on();
 }
@@ -357,7 +357,7 @@ void Pipeline::block_again(uint32_t sequence, node::Request&& request) {
 void Pipeline::leave_to_node(uint32_t sequence) {
   Entry& large = entry(sequence);
   auto& request = std::get<node::Request>(large.content);
-  const auto& get = std::get<node::GetRequest>(request);
+  const auto& get = std::get<node::RecordRequest>(request);
   if (large.rendering != Rendering::kCall) {
     request = steps_for_get(get, large.protocol, large.rendering == Rendering::kValueAndExpiry);
     return;

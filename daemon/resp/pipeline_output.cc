@@ -153,7 +153,7 @@ void Pipeline::count(CommandNumber command, std::string_view answer) {
 }
 
 void Pipeline::count_key(CommandNumber command, const node::Reply& reply) {
-  const auto* read = std::get_if<node::GetReply>(&reply);
+  const auto* read = std::get_if<node::RecordReply>(&reply);
   if (counts_ == nullptr || read == nullptr) return;
   ++(read->found ? (*counts_)[command].hits : (*counts_)[command].misses);
 }

@@ -43,7 +43,7 @@ void render_owners(const node::OwnersReply& reply, ReplyWriter& writer) {
   render_owner_list(reply.next_owners, writer);
 }
 
-void render_value(node::GetReply& reply, ReplyWriter& writer) {
+void render_value(node::RecordReply& reply, ReplyWriter& writer) {
   if (reply.found) {
     writer.bulk_from(reply.record, reply.value_offset);
   } else {
@@ -51,12 +51,12 @@ void render_value(node::GetReply& reply, ReplyWriter& writer) {
   }
 }
 
-bool is_other_type(const node::GetReply& read) {
+bool is_other_type(const node::RecordReply& read) {
   return read.found && read.type != node::ValueType::kString;
 }
 
 bool existed(const node::Reply& reply) {
-  if (const auto* get = std::get_if<node::GetReply>(&reply)) return get->found;
+  if (const auto* get = std::get_if<node::RecordReply>(&reply)) return get->found;
   return as<node::PutReply>(reply).existed;
 }
 
@@ -68,7 +68,8 @@ void render_step(Rendering rendering, pb::StepOutcome& step, ReplyWriter& writer
 }
 
 // Those of one command, from `first` on. Returns how many they are.
-int render_steps(Rendering rendering, pb::AtomicOutcome& outcome, int first, ReplyWriter& writer) {
+int render_steps(Rendering rendering, pb::StepListOutcome& outcome, int first,
+                 ReplyWriter& writer) {
   const bool is_pair = rendering == Rendering::kValueAndExpiry;
   if (is_pair && outcome.steps(first).error().empty()) {
     writer.array(2);
@@ -82,8 +83,8 @@ int render_steps(Rendering rendering, pb::AtomicOutcome& outcome, int first, Rep
 
 void render(Rendering rendering, node::Reply& reply, ReplyWriter writer) {
   if (const auto* error = std::get_if<node::ErrorReply>(&reply)) return writer.error(*error);
-  if (auto* const atomic = std::get_if<node::AtomicReply>(&reply)) {
-    render_steps(rendering, atomic->outcome, 0, writer);
+  if (auto* const done = std::get_if<node::StepsReply>(&reply)) {
+    render_steps(rendering, done->outcome, 0, writer);
     return;
   }
   switch (rendering) {
@@ -92,11 +93,11 @@ void render(Rendering rendering, node::Reply& reply, ReplyWriter writer) {
       return writer.raw(subscribed != nullptr ? subscribed->text : as<node::TextReply>(reply).text);
     }
     case Rendering::kValue: {
-      auto& read = std::get<node::GetReply>(reply);
+      auto& read = std::get<node::RecordReply>(reply);
       return is_other_type(read) ? writer.error(node::kWrongType) : render_value(read, writer);
     }
     case Rendering::kValueAndExpiry: {
-      auto& read = std::get<node::GetReply>(reply);
+      auto& read = std::get<node::RecordReply>(reply);
       if (is_other_type(read)) return writer.error(node::kWrongType);
       writer.array(2);
       render_value(read, writer);
@@ -169,7 +170,7 @@ void render(Rendering rendering, node::Reply& reply, ReplyWriter writer) {
 
 void render_call(ReadCall call, node::Reply& reply, ReplyWriter writer) {
   if (const auto* error = std::get_if<node::ErrorReply>(&reply)) return writer.error(*error);
-  auto& read = std::get<node::GetReply>(reply);
+  auto& read = std::get<node::RecordReply>(reply);
   node::Key key;
   if (read.found) {
     key.state = {.value = std::move(read.record.erase(0, read.value_offset)),
@@ -187,10 +188,10 @@ void render_call(ReadCall call, node::Reply& reply, ReplyWriter writer) {
 void render_transaction(const std::vector<QueuedAnswer>& answers, node::Reply& reply,
                         ReplyWriter writer) {
   if (const auto* error = std::get_if<node::ErrorReply>(&reply)) return writer.error(*error);
-  auto& atomic = std::get<node::AtomicReply>(reply);
-  if (atomic.outcome.is_changed()) return writer.null_array();
-  if (atomic.outcome.steps_size() > 0 && atomic.outcome.steps(0).aborts())
-    return writer.error(atomic.outcome.steps(0).error());
+  auto& done = std::get<node::StepsReply>(reply);
+  if (done.outcome.is_changed()) return writer.null_array();
+  if (done.outcome.steps_size() > 0 && done.outcome.steps(0).aborts())
+    return writer.error(done.outcome.steps(0).error());
   writer.array(answers.size());
   int step = 0;
   for (const QueuedAnswer& answer : answers) {
@@ -198,12 +199,12 @@ void render_transaction(const std::vector<QueuedAnswer>& answers, node::Reply& r
       writer.raw(answer.text);
       continue;
     }
-    step += render_steps(answer.rendering, atomic.outcome, step, writer);
+    step += render_steps(answer.rendering, done.outcome, step, writer);
   }
 }
 
 bool is_failure(const node::Reply& reply) {
-  const auto* const step = std::get_if<node::AtomicReply>(&reply);
+  const auto* const step = std::get_if<node::StepsReply>(&reply);
   return step != nullptr ? !step->outcome.steps(0).error().empty()
                          : std::holds_alternative<node::ErrorReply>(reply);
 }
@@ -215,13 +216,13 @@ void Gather::take(Rendering part, node::Reply& reply, std::string& out, Protocol
     std::string().swap(values_);
     return;
   }
-  if (const auto* const step = std::get_if<node::AtomicReply>(&reply))
+  if (const auto* const step = std::get_if<node::StepsReply>(&reply))
     return take_step(part, step->outcome.steps(0).value(), out);
   switch (part) {
     case Rendering::kPartValue: {
       ++values_taken_;
       ReplyWriter writer(is_streaming() ? out : values_, protocol);
-      auto& read = std::get<node::GetReply>(reply);
+      auto& read = std::get<node::RecordReply>(reply);
       return is_other_type(read) ? writer.null() : render_value(read, writer);
     }
     case Rendering::kPartFound:

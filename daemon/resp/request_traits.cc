@@ -21,9 +21,9 @@ size_t bytes_of_all(const std::vector<std::string>& texts) {
 }  // namespace
 
 bool returns_value(const node::Request& request) {
-  const pb::AtomicCommand* const command = node::command_of(request);
-  if (command == nullptr) return std::holds_alternative<node::GetRequest>(request);
-  return std::ranges::any_of(command->steps(), &pb::AtomicStep::wants_value);
+  const pb::StepList* const command = node::command_of(request);
+  if (command == nullptr) return std::holds_alternative<node::RecordRequest>(request);
+  return std::ranges::any_of(command->steps(), &pb::Step::wants_value);
 }
 
 Need need_of(const node::Request& request, Budget& budget) {
@@ -58,8 +58,8 @@ Need need_of(const node::Request& request, Budget& budget) {
 }
 
 bool may_share(const node::Request& first, const node::Request& next) {
-  if (const auto* const get = std::get_if<node::GetRequest>(&first)) {
-    const auto* const other = std::get_if<node::GetRequest>(&next);
+  if (const auto* const get = std::get_if<node::RecordRequest>(&first)) {
+    const auto* const other = std::get_if<node::RecordRequest>(&next);
     return other != nullptr && other->key == get->key && other->level == get->level &&
            other->wanted == get->wanted && other->chain.is_tracked == get->chain.is_tracked;
   }
@@ -69,15 +69,14 @@ bool may_share(const node::Request& first, const node::Request& next) {
 }
 
 size_t bytes_of(const node::Reply& reply) {
-  if (const auto* get = std::get_if<node::GetReply>(&reply)) return get->record.size();
+  if (const auto* get = std::get_if<node::RecordReply>(&reply)) return get->record.size();
   if (const auto* text = std::get_if<node::TextReply>(&reply)) return text->text.size();
   if (const auto* subscribed = std::get_if<node::SubscribeReply>(&reply))
     return subscribed->text.size();
   if (const auto* scan = std::get_if<node::ScanReply>(&reply)) return bytes_of_all(scan->keys);
   if (const auto* causal = std::get_if<node::CausalReply>(&reply))
     return causal->context.size() + bytes_of_all(causal->values);
-  if (const auto* atomic = std::get_if<node::AtomicReply>(&reply))
-    return atomic->outcome.ByteSizeLong();
+  if (const auto* done = std::get_if<node::StepsReply>(&reply)) return done->outcome.ByteSizeLong();
   return 0;
 }
 

@@ -158,7 +158,7 @@ class Session::Impl {
   void on_watched(node::RequestId id, const node::Reply& reply) {
     const auto key = watched_.extract(id);
     if (key.empty()) return;  // of an earlier command
-    if (const auto* const read = std::get_if<node::GetReply>(&reply))
+    if (const auto* const read = std::get_if<node::RecordReply>(&reply))
       return connection_.transaction.on_watched(key.mapped(), *read);
     connection_.transaction.on_watch_refused(key.mapped(), action_.multi_key.keys());
   }
@@ -442,7 +442,7 @@ class Session::Impl {
       const bool is_step = std::holds_alternative<node::TransactionRequest>(request);
       std::optional<std::string> watched;
       if (command.verb() == MultiKeyCommand::Verb::kWatch)
-        watched = std::get<node::GetRequest>(request).key;
+        watched = std::get<node::RecordRequest>(request).key;
       pipeline_.add(rendering, connection_.protocol, std::move(request),
                     is_step && permit_.bytes() != 0 ? 0 : bytes);
       if (is_step) step_ = pipeline_.newest();

@@ -50,9 +50,9 @@ void Transaction::use_key(std::string_view name, bool needs_value) {
 void Transaction::add(node::Request request, Rendering rendering, const StepFacts& facts) {
   auto& steps = *node::command_of(request)->mutable_steps();
   node::Level asked;
-  if (const auto* const atomic = std::get_if<node::AtomicRequest>(&request)) {
-    use_key(atomic->key, !facts.replaces);
-    asked = atomic->level;
+  if (const auto* const single = std::get_if<node::StepsRequest>(&request)) {
+    use_key(single->key, !facts.replaces);
+    asked = single->level;
   } else {
     const auto& several = std::get<node::TransactionRequest>(request);
     for (const node::TransactionRequest::Key& key : several.keys)
@@ -60,13 +60,13 @@ void Transaction::add(node::Request request, Rendering rendering, const StepFact
     asked = several.level;
   }
   size_t all_bytes = 0;
-  for (const pb::AtomicStep& step : steps)
+  for (const pb::Step& step : steps)
     all_bytes +=
         step.key().size() + step.value().size() + step.script().size() + step.function().size();
   const bool is_short = all_bytes <= facts.value_bytes + kShortWordsBytes;
   if (!takes_command(is_short ? facts.value_bytes : all_bytes)) return;
   if (owners_of(asked) > owners_of(level)) level = asked;
-  for (pb::AtomicStep& step : steps) *command.add_steps() = std::move(step);
+  for (pb::Step& step : steps) *command.add_steps() = std::move(step);
   answers.push_back({.rendering = rendering});
 }
 
@@ -74,7 +74,7 @@ std::optional<node::Request> Transaction::take_request() {
   if (keys.empty() && command.steps().empty()) return std::nullopt;
   // A request on one key counts among the hot keys, whose names operators see.
   if (keys.size() == 1 && !storage::is_internal(keys.begin()->first)) {
-    node::AtomicRequest request{keys.begin()->first, std::move(keys.begin()->second.watch), level};
+    node::StepsRequest request{keys.begin()->first, std::move(keys.begin()->second.watch), level};
     request.command.mutable_steps()->Swap(command.mutable_steps());
     // Whether the watched key has changed is to be told in any case.
     if (request.command.steps().empty()) node::add_call(request.command, {"PING"});
@@ -126,16 +126,16 @@ bool Transaction::takes_command(size_t more_bytes) {
 void Transaction::refuse(std::string reason) {
   if (!refusal.empty()) return;
   refusal = std::move(reason);
-  command = pb::AtomicCommand();
+  command = pb::StepList();
   std::vector<QueuedAnswer>().swap(answers);
   questions.clear();
   bytes = 0;
 }
 
-void Transaction::on_watched(std::string_view key, const node::GetReply& read) {
+void Transaction::on_watched(std::string_view key, const node::RecordReply& read) {
   Key* const watched = add_key(key);
   if (watched == nullptr || watched->watch.is_watched()) return;
-  pb::AtomicCommand& watch = watched->watch;
+  pb::StepList& watch = watched->watch;
   watch.set_is_watched(true);
   watch.set_watched_hlc(read.changed);
   watch.set_watched_at(read.read_at);

@@ -1,5 +1,5 @@
 // Transaction: the keys that a connection watches, and what it has queued since MULTI, as one
-// atomic command, and the answers of commands without a step. What does not fit into it becomes the
+// list of steps, and the answers of commands without a step. What does not fit into it becomes the
 // reason for which EXEC refuses all of it. A plain value, owned by a Connection.
 #pragma once
 
@@ -34,13 +34,13 @@ struct Transaction {
   static constexpr const char* kPreviousErrorsWords = " because of previous errors.";
 
   struct Key {
-    pb::AtomicCommand watch{};          // the version that WATCH has found
+    pb::StepList watch{};               // the version that WATCH has found
     std::optional<bool> needs_value{};  // as the first step on it has; none: it is only watched
   };
 
   bool is_open = false;  // between MULTI and EXEC
   std::map<std::string, Key, std::less<>> keys{};
-  pb::AtomicCommand command{};               // the steps
+  pb::StepList command{};                    // the steps
   node::Level level{};                       // the highest of their writes
   std::vector<QueuedAnswer> answers{};       // one for each queued command
   std::vector<node::Request> questions{};    // of those that ask the Node, and have no key
@@ -54,7 +54,7 @@ struct Transaction {
 
   // Memory, about.
   size_t held_bytes() const {
-    return key_bytes + (answers.size() + keys.size() / 2) * node::AtomicRequest::kStepBytes + bytes;
+    return key_bytes + (answers.size() + keys.size() / 2) * node::StepsRequest::kStepBytes + bytes;
   }
   bool watches(std::string_view key) const;
   bool watches_any() const;
@@ -68,10 +68,10 @@ struct Transaction {
   // EXEC will refuse everything. The first reason counts.
   void refuse(std::string reason);
   // WATCH has read this key.
-  void on_watched(std::string_view key, const node::GetReply& read);
+  void on_watched(std::string_view key, const node::RecordReply& read);
   // A WATCH of so many keys was refused. EXEC will be, too: a pipeline has sent it already.
   void on_watch_refused(std::string_view first_key, size_t count);
-  // What EXEC asks the Node for: on one key an atomic request. None: it has no step and no key.
+  // What EXEC asks the Node for: on one key a StepsRequest. None: it has no step and no key.
   std::optional<node::Request> take_request();
 
  private:

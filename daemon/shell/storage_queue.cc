@@ -55,8 +55,8 @@ size_t bytes_of(const StorageResult& result) {
     bytes += read->record.size();
   } else if (const auto* reads = std::get_if<storage::ReadRecords>(&result.value)) {
     bytes += reads->keys.size() + reads->records.size();
-  } else if (const auto* page = std::get_if<storage::ReadPageResult>(&result.value)) {
-    bytes += page->keys.bytes();
+  } else if (const auto* range = std::get_if<storage::ReadRangeResult>(&result.value)) {
+    bytes += range->keys.bytes();
   } else if (const auto* scanned = std::get_if<storage::ReadBlockResult>(&result.value)) {
     bytes += scanned->block.size();
   } else if (const auto* large = std::get_if<storage::RecordSeemsLarge>(&result.value)) {

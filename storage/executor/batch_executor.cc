@@ -11,8 +11,8 @@
 #include "storage/engine/stored_number.h"
 #include "storage/executor/read_records.h"
 #include "storage/keys/key_codec.h"
-#include "storage/partitions/page.h"
 #include "storage/partitions/purge.h"
+#include "storage/partitions/read_range.h"
 #include "storage/records/record.h"
 #include "storage/records/record.pb.h"
 
@@ -21,7 +21,7 @@ namespace {
 
 bool runs_alone(const StorageRequest& request) {
   return std::holds_alternative<ReadRecords>(request.op) ||
-         std::holds_alternative<ReadPage>(request.op) ||
+         std::holds_alternative<ReadRange>(request.op) ||
          std::holds_alternative<OpenSnapshot>(request.op) ||
          std::holds_alternative<CloseSnapshot>(request.op) ||
          std::holds_alternative<ReadBlock>(request.op) ||
@@ -194,12 +194,12 @@ StorageResult BatchExecutor::execute_scan(const StorageRequest& request) {
     run->job();
     return {request.tag, {}, RunJobResult{}};
   }
-  if (const auto* page = std::get_if<ReadPage>(&request.op)) {
+  if (const auto* range = std::get_if<ReadRange>(&request.op)) {
     // Until a compaction has come by, a scan would have to pass all that is flushed.
-    if (page->database &&
-        overview_.flush_bounds.of(page->partition) < engine_.flushes().of(*page->database))
-      return {request.tag, {}, ReadPageResult{.keys = {}, .next = kPositionsEnd}};
-    return answer(request.tag, read_page(engine_, *page));
+    if (range->database &&
+        overview_.flush_bounds.of(range->partition) < engine_.flushes().of(*range->database))
+      return {request.tag, {}, ReadRangeResult{.keys = {}, .next = kPositionsEnd}};
+    return answer(request.tag, read_range(engine_, *range));
   }
   if (const auto* digest = std::get_if<ReadDigest>(&request.op)) {
     const PurgeMark swept = engine_.marks().of(digest->partition);

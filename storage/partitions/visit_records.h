@@ -1,5 +1,5 @@
 // visit_records: reads a part of a partition in the order of its positions, for everything that
-// works through one piece by piece: pages, digests, purges. Any thread.
+// works through one piece by piece: ranges, digests, purges. Any thread.
 #pragma once
 
 #include <cstdint>

@@ -20,8 +20,8 @@
 #include "storage/engine/flushes.h"
 #include "storage/records/garbage.h"
 #include "storage/requests/key_tally.h"
-#include "storage/requests/page_keys.h"
 #include "storage/requests/partition_digest.h"
+#include "storage/requests/range_keys.h"
 #include "storage/requests/record_block.h"
 
 namespace torc::storage {
@@ -116,20 +116,20 @@ struct MergeRecordsResult {
 
 // The keys of a partition from a position on (key_codec.h): whole positions, at least one, until
 // they are `keys_max` or measure `bytes_max`, or their values are enough to read at once.
-struct ReadPage {
+struct ReadRange {
   uint32_t partition;
   uint32_t from;
   uint32_t keys_max;
   uint32_t bytes_max;
-  std::optional<std::string> after{};  // a key at `from`: the page begins behind it
+  std::optional<std::string> after{};  // a key at `from`: the range begins behind it
   uint64_t now_ms = 0;  // if given, only keys that live at this time count for `keys_max`
   std::optional<Database> database{};  // if given, the keys of others may be left out
   bool shows_first_expiry = false;     // as the expiry of a hash, also that of a field
 };
-struct ReadPageResult {
-  PageKeys keys;
+struct ReadRangeResult {
+  RangeKeys keys;
   uint64_t next = 0;    // the position behind them; kPositionsEnd when the partition ends here
-  bool is_cut = false;  // the position of the last key may have more (page.h)
+  bool is_cut = false;  // the position of the last key may have more (read_range.h)
 };
 
 // Durable state of the daemon itself: named values, one atomic synced batch.
@@ -303,7 +303,7 @@ struct RunJobResult {};
 
 struct StorageRequest {
   uint64_t tag = 0;
-  std::variant<ReadRecord, MergeRecord, ReadPage, ReadMeta, WriteMeta, ReadUsage, OpenSnapshot,
+  std::variant<ReadRecord, MergeRecord, ReadRange, ReadMeta, WriteMeta, ReadUsage, OpenSnapshot,
                CloseSnapshot, ReadBlock, StoreBlock, DropPartitions, ReadDigest, PurgeRecords,
                BackupStep, FindGarbage, ShedValues, CountKeys, ReadRecords, MergeRecords, RunJob,
                MarkFlushes>
@@ -314,11 +314,11 @@ struct StorageResult {
   uint64_t tag = 0;
   // When it is not ok, the value is meaningless, except what kBusy sends back.
   Status status;
-  std::variant<ReadRecordResult, MergeRecordResult, ReadPageResult, ReadMetaResult, WriteMetaResult,
-               ReadUsageResult, OpenSnapshotResult, CloseSnapshotResult, ReadBlockResult,
-               StoreBlockResult, DropPartitionsResult, ReadDigestResult, PurgeRecordsResult,
-               BackupList, RecordSeemsLarge, PurgeRecords, ShedValuesResult, CountKeysResult,
-               ReadRecords, MergeRecordsResult, RunJobResult>
+  std::variant<ReadRecordResult, MergeRecordResult, ReadRangeResult, ReadMetaResult,
+               WriteMetaResult, ReadUsageResult, OpenSnapshotResult, CloseSnapshotResult,
+               ReadBlockResult, StoreBlockResult, DropPartitionsResult, ReadDigestResult,
+               PurgeRecordsResult, BackupList, RecordSeemsLarge, PurgeRecords, ShedValuesResult,
+               CountKeysResult, ReadRecords, MergeRecordsResult, RunJobResult>
       value;
   // The disk mark: how many batches this store had made durable. It only grows, unless the disk
   // goes back in time. 0 from requests that move whole partitions.
@@ -333,7 +333,7 @@ constexpr Lane read_lane(size_t record_bytes) {
   return record_bytes < kHugeRecordBytes ? Lane::kLargeReads : Lane::kHugeReads;
 }
 inline Lane lane_of(const StorageRequest& request) {
-  if (std::holds_alternative<ReadPage>(request.op) ||
+  if (std::holds_alternative<ReadRange>(request.op) ||
       std::holds_alternative<ReadBlock>(request.op) ||
       std::holds_alternative<ReadDigest>(request.op) ||
       std::holds_alternative<FindGarbage>(request.op) ||

@@ -213,13 +213,13 @@ class Checkpointer {
   void reshape_root(Draft& top) {
     // Half, so that a good many commands fit before the next checkpoint.
     const size_t weight_max = header_.buffer_bytes / 2;
-    settle(top, weight_max);
+    reshape(top, weight_max);
     while (top.height > 1 && top.children.size() == 1 && top.children[0].draft) {
       const Entries newer = std::move(top.entries);
       const std::unique_ptr<Draft> only = std::move(top.children[0].draft);
       top = std::move(*only);
       top.entries = merged(top.entries, newer);
-      settle(top, weight_max);
+      reshape(top, weight_max);
     }
     while (top.children.size() > children_max(top)) {
       Entries pending = std::exchange(top.entries, {});
@@ -231,7 +231,7 @@ class Checkpointer {
 
   // Flushes an inner node, and brings its drafted children to their proper sizes. False: the budget
   // has not been enough.
-  bool settle(Draft& node, size_t weight_max) {
+  bool reshape(Draft& node, size_t weight_max) {
     const bool is_flushed = flush(node, weight_max);
     join_children(node);
     split_children(node);
@@ -282,7 +282,7 @@ class Checkpointer {
   Entries absorb(Draft& node, std::span<const Entry> changes) {
     node.entries = merged(node.entries, changes);
     if (node.height > 0)
-      return settle(node, page_bytes()) ? Entries() : std::exchange(node.entries, {});
+      return reshape(node, page_bytes()) ? Entries() : std::exchange(node.entries, {});
     for (const Entry& element : node.entries) is_damaged_ |= element.count != kInserts;
     return {};
   }

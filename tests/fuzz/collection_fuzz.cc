@@ -14,7 +14,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (size < 2) return 0;
   const std::string_view input(reinterpret_cast<const char*>(data) + 2, size - 2);
   const std::string_view line = input.substr(0, input.find('\n'));
-  node::AtomicState state;
+  node::KeyState state;
   if (line.size() + 1 < input.size()) {
     state.value = input.substr(line.size() + 1);
     state.type = static_cast<node::ValueType>(data[0] % 5);
@@ -31,7 +31,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (!row.takes(words.size())) return 0;
   for (const size_t place : row.keys_in(unpacked.arguments())) words[place] = "k";
 
-  pb::AtomicCommand command;
+  pb::StepList command;
   *command.add_steps() = sim::call_step(words);
   sim::apply_to(state, command, 1000);
   const bool is_flat = state.value && !storage::is_root(*state.value);

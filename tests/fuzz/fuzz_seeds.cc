@@ -126,7 +126,7 @@ void write_streams(const std::filesystem::path& directory) {
     put.key = "key" + std::to_string(i);
     put.value = std::string(i * 10, 'v');
     harness.ask(i, put);
-    node::GetRequest get;
+    node::RecordRequest get;
     get.key = put.key;
     harness.ask(i, get);
     harness.ask(i, node::StatusRequest{});

@@ -30,8 +30,8 @@ void read_file(std::string_view bytes) {
   }
 }
 
-node::AtomicState restored(const std::string& payload) {
-  node::AtomicState state;
+node::KeyState restored(const std::string& payload) {
+  node::KeyState state;
   sim::apply_to(state, sim::command_from({{"RESTORE", "k", "0", payload}}), 1000);
   return state;
 }
@@ -39,7 +39,7 @@ node::AtomicState restored(const std::string& payload) {
 void restore_value(uint16_t version, std::string payload) {
   storage::append_fixed(payload, version);
   storage::append_fixed(payload, rdb::checksum_of(payload));
-  node::AtomicState state = restored(payload);
+  node::KeyState state = restored(payload);
   if (!state.value) return;
   const bool is_root = storage::is_collection(state.type) && storage::is_root(*state.value);
   if (!is_root && !storage::is_well_formed(state.type, *state.value)) std::abort();

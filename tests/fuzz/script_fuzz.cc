@@ -14,7 +14,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   const std::string_view script = input.substr(0, input.find('\0'));
   const std::string argument(input.substr(std::min(script.size() + 1, size)));
-  pb::AtomicCommand command;
+  pb::StepList command;
   *command.add_steps() = sim::script_step(std::string(script), {"k"}, {argument});
   command.mutable_steps(0)->set_is_resp3(size % 2 == 0);
   node::Key key;
@@ -24,7 +24,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     return ns += 5'000'000;
   };
   node::Keyspace keyspace{.keys = {&key, 1}, .now_ms = 1000};
-  const pb::AtomicOutcome outcome = node::apply(command, keyspace);
+  const pb::StepListOutcome outcome = node::apply(command, keyspace);
   if (outcome.steps(0).error().empty() == outcome.steps(0).value().empty()) std::abort();
   const bool is_flat = key.state.value && !storage::is_root(*key.state.value);
   if (is_flat && !storage::is_well_formed(key.state.type, *key.state.value)) std::abort();

@@ -260,7 +260,7 @@ TEST_CASE("address: two members that are killed and move at once learn each othe
     }
     story.run_for(seconds(3));
     for (size_t k = 0; k < 16; ++k) {
-      const node::GetRequest get{std::to_string(k), {.kind = node::Level::kAll}};
+      const node::RecordRequest get{std::to_string(k), {.kind = node::Level::kAll}};
       REQUIRE(heard(story.call(k % 2 * 3, get)) == "(nothing)");
     }
   }

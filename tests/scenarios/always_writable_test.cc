@@ -28,8 +28,8 @@ struct CartStory : CausalStory {
     return heard(call(i, std::move(request)));
   }
   node::CausalReply look(size_t i) {
-    return std::get<node::CausalReply>(
-        *call(i, node::GetRequest{"cart", {.kind = node::Level::kOne}, node::ValueKind::kCausal}));
+    return std::get<node::CausalReply>(*call(
+        i, node::RecordRequest{"cart", {.kind = node::Level::kOne}, node::ValueKind::kCausal}));
   }
   node::OwnersReply owners() {
     return std::get<node::OwnersReply>(*call(0, node::OwnersRequest{"cart"}));

@@ -46,10 +46,10 @@ struct AtomicStory : Story {
   }
   bool ends_watch(const std::function<void()>& meanwhile) {
     resp::Transaction watching;
-    watching.on_watched("k", std::get<node::GetReply>(*get(0, "k")));
+    watching.on_watched("k", std::get<node::RecordReply>(*get(0, "k")));
     meanwhile();
     const auto reply = call(0, *watching.take_request());
-    return std::get<node::AtomicReply>(*reply).outcome.is_changed();
+    return std::get<node::StepsReply>(*reply).outcome.is_changed();
   }
 };
 
@@ -85,11 +85,11 @@ TEST_CASE("atomic: a key that is used again after it was deleted has a version f
   story.run_for(seconds(300));  // until the deletion is purged
   CHECK(story.set(0, "k", "v") == "OK");
   const auto first = story.get(0, "k");
-  const storage::Version version = std::get<node::GetReply>(*first).version;
+  const storage::Version version = std::get<node::RecordReply>(*first).version;
   CHECK(version);
   for (size_t i = 0; i < story.size(); ++i) {
     const auto read = story.get(i, "k");
-    CHECK(std::get<node::GetReply>(*read).version == version);
+    CHECK(std::get<node::RecordReply>(*read).version == version);
   }
 }
 
@@ -139,7 +139,7 @@ TEST_CASE("atomic: a kept write loses only to what a client wrote after it") {
     node::Request put = put_request("k", value);
     std::get<node::PutRequest>(put).kept_under = version;
     if (!is_step) return put;
-    node::AtomicRequest request = call_request({"SET", "k", value});
+    node::StepsRequest request = call_request({"SET", "k", value});
     request.command.set_kept_hlc(version.hlc);
     return request;
   };
@@ -239,7 +239,7 @@ TEST_CASE("atomic: a command that would return more than its limit does not happ
   AtomicStory story;
   story.set(0, "k", "12345");
   constexpr size_t kReplyBytes = 11;  // with the framing of RESP
-  node::AtomicRequest take = call_request({"GETDEL", "k"});
+  node::StepsRequest take = call_request({"GETDEL", "k"});
   take.command.set_returned_bytes_max(kReplyBytes - 1);
   for (size_t i = 0; i < 3; ++i) {
     CHECK(std::get<node::LargeReply>(*story.call(i, take)).bytes == kReplyBytes);
@@ -247,7 +247,7 @@ TEST_CASE("atomic: a command that would return more than its limit does not happ
   take.command.set_returned_bytes_max(kReplyBytes);
   CHECK(heard_of(story.call(0, take)) == "12345");
   // What it writes itself counts, too.
-  node::AtomicRequest both = call_request({"SET", "k", "12345"});
+  node::StepsRequest both = call_request({"SET", "k", "12345"});
   both.command.MergeFrom(take.command);
   CHECK(std::get<node::LargeReply>(*story.call(0, both)).bytes > kReplyBytes);
   CHECK(story.read(1, "k") == "(nothing)");
@@ -261,7 +261,7 @@ TEST_CASE("atomic: commands on large values take turns, and those on small ones 
   std::vector<std::string> done;
   for (const std::string& key : keys) {
     story.submit(0, call_request({"EXPIRE", key, "1000"}), [&done, key](const node::Reply* reply) {
-      if (std::holds_alternative<node::AtomicReply>(*reply)) done.push_back(key);
+      if (std::holds_alternative<node::StepsReply>(*reply)) done.push_back(key);
     });
   }
   CHECK(story.increment(0, "small") == "1");
@@ -277,7 +277,7 @@ TEST_CASE("atomic: WATCH of an absent key notices a value that came and was purg
   }
   SUBCASE("it was never written") {}
   resp::Transaction watching;
-  watching.on_watched("k", std::get<node::GetReply>(*story.get(0, "k")));
+  watching.on_watched("k", std::get<node::RecordReply>(*story.get(0, "k")));
   story.set(1, "k", "v");
   story.del(1, "k");
   REQUIRE(
@@ -285,7 +285,7 @@ TEST_CASE("atomic: WATCH of an absent key notices a value that came and was purg
   story.run_for(seconds(1));
   story.rewrite();
   const auto reply = story.call(0, *watching.take_request());
-  CHECK(std::get<node::AtomicReply>(*reply).outcome.is_changed());
+  CHECK(std::get<node::StepsReply>(*reply).outcome.is_changed());
   story.run_for(seconds(100));
   CHECK_FALSE(story.ends_watch(get_request("k")));
 }

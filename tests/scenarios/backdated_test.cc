@@ -97,7 +97,7 @@ struct PurgedStory : Story {
             .seed = 1,
             .nodes = 3,
             .repair = {
-                .pass_interval = seconds(5), .settle_time = seconds(1), .purge_age = seconds(1)}}) {
+                .pass_interval = seconds(5), .pass_delay = seconds(1), .purge_age = seconds(1)}}) {
     form();
   }
   void purge(const std::string& key) {
@@ -170,7 +170,7 @@ TEST_CASE(
   story.start(3);
   story.settle();
   REQUIRE(story.set(0, "k", "v") == "OK");
-  const storage::Version version = std::get<node::GetReply>(*story.get(0, "k")).version;
+  const storage::Version version = std::get<node::RecordReply>(*story.get(0, "k")).version;
   CHECK(storage::Hlc::to_ms(version.hlc) < wall_ms(story) + 60'000);
 }
 

@@ -81,7 +81,7 @@ struct TransactionsStory : HoldStory {
           begun % size(),
           request_on(keys, {call_step({"MSET", "a", value, "b", value, "c", value, "d", value})}),
           [this](const node::Reply* reply) {
-            CHECK(std::holds_alternative<node::AtomicReply>(*reply));
+            CHECK(std::holds_alternative<node::StepsReply>(*reply));
             is_running = false;
           });
     }

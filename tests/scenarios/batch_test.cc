@@ -108,7 +108,7 @@ TEST_CASE("batches: a silent owner costs a read some milliseconds, and is then a
 
 TEST_CASE("batches: a key whose owners differ is stored again, and the others are only read") {
   constexpr std::chrono::hours kNoRepair(1);
-  BatchStory story({.repair = {.pass_interval = kNoRepair, .settle_time = kNoRepair}});
+  BatchStory story({.repair = {.pass_interval = kNoRepair, .pass_delay = kNoRepair}});
   story.isolate(0);
   REQUIRE(story.set(1, "missed", "v") == "OK");
   story.crash(1);  // with its hint
@@ -125,7 +125,7 @@ TEST_CASE("batches: a key whose owners differ is stored again, and the others ar
 
 TEST_CASE("stalls: a member that is stopped for 300 ms of each 400 is named, and not waited for") {
   BatchStory story;
-  const node::AtomicRequest add = incr_request(story.key_of("n3"));
+  const node::StepsRequest add = incr_request(story.key_of("n3"));
   const auto stall_for = [&](int periods) {
     for (int i = 0; i < periods; ++i) {
       story.queue().after(milliseconds(400 * i), [&] { story.node(2).pause(); });

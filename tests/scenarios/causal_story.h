@@ -32,7 +32,7 @@ struct CausalStory : Story {
     return heard(call(i, putv(key, std::nullopt, context)));
   }
   node::CausalReply getv(size_t i, const std::string& key) {
-    const auto reply = call(i, node::GetRequest{key, {}, node::ValueKind::kCausal});
+    const auto reply = call(i, node::RecordRequest{key, {}, node::ValueKind::kCausal});
     REQUIRE(reply);
     const auto* causal = std::get_if<node::CausalReply>(&*reply);
     REQUIRE_MESSAGE(causal != nullptr, heard(reply));
@@ -41,8 +41,8 @@ struct CausalStory : Story {
 };
 
 inline bool is_wrong_type(const std::optional<node::Reply>& reply) {
-  if (const auto* atomic = reply ? std::get_if<node::AtomicReply>(&*reply) : nullptr)
-    return atomic->outcome.steps(0).error().starts_with("WRONGTYPE");
+  if (const auto* done = reply ? std::get_if<node::StepsReply>(&*reply) : nullptr)
+    return done->outcome.steps(0).error().starts_with("WRONGTYPE");
   const auto* error = reply ? std::get_if<node::ErrorReply>(&*reply) : nullptr;
   return error != nullptr && error->code == node::ErrorReply::kWrongType;
 }

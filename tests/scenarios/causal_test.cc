@@ -87,7 +87,7 @@ TEST_CASE(
   CausalStory story;
   CHECK(story.set(0, "plain", "v") == "OK");
   CHECK(is_wrong_type(story.call(0, CausalStory::putv("plain", "w", ""))));
-  CHECK(is_wrong_type(story.call(1, node::GetRequest{"plain", {}, node::ValueKind::kCausal})));
+  CHECK(is_wrong_type(story.call(1, node::RecordRequest{"plain", {}, node::ValueKind::kCausal})));
   CHECK(heard(story.del(0, "plain")) == "OK");
   CHECK(story.setv(0, "plain", "now causal") == "OK");
 
@@ -117,7 +117,7 @@ TEST_CASE(
   const auto reply = story.put(0, "k", "plain");
   REQUIRE((heard(reply) == "OK" || is_wrong_type(reply)));
   story.run_for(seconds(10));
-  CHECK(heard(story.call(0, node::GetRequest{"k", {node::Level::kAll}})) ==
+  CHECK(heard(story.call(0, node::RecordRequest{"k", {node::Level::kAll}})) ==
         (is_wrong_type(reply) ? "(nothing)" : "plain"));
 }
 

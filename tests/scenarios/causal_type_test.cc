@@ -41,13 +41,13 @@ TEST_CASE("causal: so does one whose owners differ while a third has just crashe
   REQUIRE(story.delv(0, key, story.getv(0, key).context) == "OK");
   story.crash(0);
   story.heal_network();
-  CHECK(std::holds_alternative<node::AtomicReply>(*story.call(1, vain_request(key))));
+  CHECK(std::holds_alternative<node::StepsReply>(*story.call(1, vain_request(key))));
   CHECK(story.setv(1, key, "b") == "OK");
 }
 
 TEST_CASE("causal: a key whose values are deleted can be a counter") {
   CausalStory story;
-  const node::AtomicRequest count = incr_request("k");
+  const node::StepsRequest count = incr_request("k");
   CHECK(story.setv(0, "k", "v") == "OK");
   CHECK(is_wrong_type(story.call(0, count)));
   CHECK(story.delv(0, "k", story.getv(0, "k").context) == "OK");
@@ -60,7 +60,7 @@ TEST_CASE("causal: an INCR that was refused does not keep a key from being repai
     CausalStory story;
     story.run_for(seconds(10));
     CHECK(story.setv(0, "k", "v") == "OK");
-    const node::AtomicRequest count = incr_request("k");
+    const node::StepsRequest count = incr_request("k");
     story.isolate(2);
     story.run_for(seconds(30));
     CHECK(story.setv(0, "k", "w") == "OK");
@@ -88,8 +88,8 @@ TEST_CASE("causal: after an INCR that was refused, a SET is refused, too") {
 TEST_CASE("causal: a counter takes causal values once it is deleted") {
   CausalStory story;
   story.run_for(seconds(10));
-  const node::AtomicRequest count = incr_request("k");
-  REQUIRE(std::holds_alternative<node::AtomicReply>(*story.call(0, count)));
+  const node::StepsRequest count = incr_request("k");
+  REQUIRE(std::holds_alternative<node::StepsReply>(*story.call(0, count)));
   story.run_for(seconds(120));
   CHECK(is_wrong_type(story.call(0, CausalStory::putv("k", "v", ""))));
   REQUIRE(heard(story.del(0, "k")) == "OK");

@@ -298,7 +298,7 @@ TEST_CASE("changes: whoever is left of three goes on by force, and the lost lear
   CHECK(words(cluster.put(0, "new", "v")) == "done");
   const auto old = cluster.get(0, "old");
   REQUIRE(old);
-  CHECK(std::get<node::GetReply>(*old).value() == "v");
+  CHECK(std::get<node::RecordReply>(*old).value() == "v");
   CHECK(status(cluster, 0)["alarms"][0].get<std::string>().contains("decided by force"));
   cluster.crash(0);
   cluster.start(0);

@@ -46,7 +46,7 @@ TEST_CASE("cluster: a put tells the version of its value, a deletion whether the
   const auto first = std::get<node::PutReply>(*story.put(0, "k", "one"));
   const auto second = std::get<node::PutReply>(*story.put(1, "k", "two"));
   CHECK(first.version < second.version);
-  const auto got = std::get<node::GetReply>(*story.get(2, "k"));
+  const auto got = std::get<node::RecordReply>(*story.get(2, "k"));
   const auto record = storage::RecordView::parse(got.record);
   REQUIRE(record.has_value());
   CHECK(record->version == second.version);
@@ -59,7 +59,7 @@ TEST_CASE(
   Story story;
   story.form();
   const auto deleted = std::get<node::PutReply>(*story.del(0, "k"));
-  const auto got = std::get<node::GetReply>(*story.get(1, "k"));
+  const auto got = std::get<node::RecordReply>(*story.get(1, "k"));
   CHECK_FALSE(got.found);
   const auto record = storage::RecordView::parse(got.record);
   REQUIRE(record.has_value());
@@ -155,7 +155,7 @@ TEST_CASE("cluster: a coordinator that slept through a newer write does not hide
     CHECK(story.run_until([&] { return late.has_value(); }, seconds(6)));
     story.settle();
     // It may win only as the later write, under a version above the one it slept through.
-    const auto got = std::get<node::GetReply>(*story.get(1, "k"));
+    const auto got = std::get<node::RecordReply>(*story.get(1, "k"));
     const auto version = storage::RecordView::parse(got.record)->version;
     CHECK(version >= newer.version);
     CHECK((version == newer.version) == (got.value() == "newer"));

@@ -59,13 +59,13 @@ TEST_CASE("commit: a transaction is answered after one sync, also right behind a
 
 TEST_CASE("commit: busy keys are written once for each turn, and nothing is left in the end") {
   SmallStory story;
-  size_t settled = 0;
+  size_t rewritten = 0;
   size_t intended = 0;
   size_t answered = 0;
   const Instant end = story.now() + milliseconds(500);
   std::function<void(size_t)> go_on = [&](size_t i) {
     story.submit(i, increment_both(), [&, i](const node::Reply* reply) {
-      CHECK(std::holds_alternative<node::AtomicReply>(*reply));
+      CHECK(std::holds_alternative<node::StepsReply>(*reply));
       ++answered;
       if (story.now() < end) go_on(i);
     });
@@ -73,7 +73,7 @@ TEST_CASE("commit: busy keys are written once for each turn, and nothing is left
   for (const size_t i : {kX, kY, kZ}) {
     story.hold_if(i, [&](size_t, const Entry& entry) {
       intended += entry.key == "a" && entry.head.verb == Verb::kIntend ? 1 : 0;
-      settled += entry.key == "a" && entry.head.verb == Verb::kSettle ? 1 : 0;
+      rewritten += entry.key == "a" && entry.head.verb == Verb::kRewrite ? 1 : 0;
       return false;
     });
     go_on(i);
@@ -89,7 +89,7 @@ TEST_CASE("commit: busy keys are written once for each turn, and nothing is left
   }
   story.run_for(seconds(1));
   CHECK(answered > 50);
-  CHECK(settled * 10 < intended);
+  CHECK(rewritten * 10 < intended);
   CHECK(story.read(kY, "b") == std::to_string(answered));
   CHECK(find_leftover(story).empty());
 }
@@ -97,7 +97,7 @@ TEST_CASE("commit: busy keys are written once for each turn, and nothing is left
 // X has answered, and dies before its decision. Only the notices of "b" arrive, if any.
 std::string answer_and_die(WriteStory& story, bool notices_b) {
   const std::string done = story.await(stall(story, set_both("new"), [=](const Entry& entry) {
-    return entry.head.verb == Verb::kSettle ||
+    return entry.head.verb == Verb::kRewrite ||
            (entry.head.verb == Verb::kNotice && (entry.key == "a" || !notices_b));
   }));
   story.crash(kX);
@@ -127,7 +127,7 @@ TEST_CASE("commit rules: or one that was resolved before the decision") {
   check_needed(Rule::kDecideThenResolve, {"OK, new, new", "OK, old, new"}, [](WriteStory& story) {
     const std::string done = story.await(stall(story, set_both("new"), [](const Entry& entry) {
       return entry.key != "b" &&
-             (entry.head.verb == Verb::kSettle || entry.head.verb == Verb::kNotice);
+             (entry.head.verb == Verb::kRewrite || entry.head.verb == Verb::kNotice);
     }));
     story.crash(kX);
     return Answers{done, story.read(kY, "a"), story.read(kY, "b")};
@@ -138,7 +138,7 @@ TEST_CASE("commit rules: or one that a weak write hides") {
   check_needed(Rule::kDecideUnderWeak, {"OK, OK, new", "OK, OK, old"}, [](WriteStory& story) {
     const std::string done =
         story.await(stall(story, set_both("new"), [](size_t owner, const Entry& entry) {
-          return owner == kC || entry.head.verb == Verb::kSettle ||
+          return owner == kC || entry.head.verb == Verb::kRewrite ||
                  entry.head.verb == Verb::kNotice;
         }));
     story.crash(kX);
@@ -191,7 +191,7 @@ TEST_CASE("commit rules: an abort by a flush would show old values where that is
     CAPTURE(has_rule);
     Story story(ClusterOptions{
         .nodes = 7,
-        .repair = {.pass_interval = seconds(1), .settle_time = seconds(1)},
+        .repair = {.pass_interval = seconds(1), .pass_delay = seconds(1)},
         .rules = has_rule ? node::RuleSet() : node::RuleSet::all_but(Rule::kDecideAfterFlush)});
     story.form();
     story.run_for(seconds(10));

@@ -29,9 +29,9 @@ struct CutStory : MoveStory {
   void count(size_t i, int expected) {
     for (int k = 0; k < 60; ++k) {
       CAPTURE(k);
-      const node::AtomicRequest request = incr_request("counter" + std::to_string(k));
+      const node::StepsRequest request = incr_request("counter" + std::to_string(k));
       const Instant began = now();
-      CHECK(std::holds_alternative<node::AtomicReply>(*call(i, request)));
+      CHECK(std::holds_alternative<node::StepsReply>(*call(i, request)));
       CHECK((now() - began) / std::chrono::milliseconds(1) < 1000);
       CHECK(read(i, request.key) == std::to_string(expected));
     }
@@ -147,13 +147,13 @@ TEST_CASE("cut link: an owner whose large answers are lost fails no command") {
     story.begin(3);
     const std::string key = "large" + std::to_string(k);
     const std::string large(30'000, 'v');
-    const node::AtomicRequest request{key, command_from({{"GETSET", key, large}})};
+    const node::StepsRequest request{key, command_from({{"GETSET", key, large}})};
     REQUIRE(story.set(0, request.key, large) == "OK");
     for (int i = 0; i < 2; ++i)
-      REQUIRE(std::holds_alternative<node::AtomicReply>(*story.call(0, request)));
+      REQUIRE(std::holds_alternative<node::StepsReply>(*story.call(0, request)));
     story.network().cut(1 + k % 2, 0);
     const Instant began = story.now();
-    CHECK(std::holds_alternative<node::AtomicReply>(*story.call(0, request)));
+    CHECK(std::holds_alternative<node::StepsReply>(*story.call(0, request)));
     CHECK((story.now() - began) / std::chrono::milliseconds(1) < 3000);
   }
 }

@@ -23,7 +23,7 @@ struct DrainStory : Story {
   void increment(size_t i) {
     submit(i, incr_request(key), [this, i, asked = now()](const node::Reply* reply) {
       if (reply == nullptr) return;
-      ++(std::holds_alternative<node::AtomicReply>(*reply) ? counted : errors);
+      ++(std::holds_alternative<node::StepsReply>(*reply) ? counted : errors);
       slowest = std::max(slowest, now() - asked);
       if (goes_on) queue().after(Duration(0), [this, i] { increment(i); });
     });
@@ -145,7 +145,7 @@ struct QueueStory : MoveStory {
     const auto sink = [=, this](const node::Reply* reply) {
       if (reply == nullptr) return;
       errors += std::holds_alternative<node::ErrorReply>(*reply);
-      if (std::holds_alternative<node::AtomicReply>(*reply)) ++(is_producer ? pushed : popped);
+      if (std::holds_alternative<node::StepsReply>(*reply)) ++(is_producer ? pushed : popped);
       queue().after(Duration(0), [=, this] {
         if (node(i).running() && node(i).metrics().ready) work(i, client);
       });

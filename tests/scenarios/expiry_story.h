@@ -10,7 +10,7 @@ namespace torc::sim {
 constexpr int64_t kHourMs = 3'600'000;
 
 // Answers OK if it was taken. With the condition XX it is a renewal.
-inline node::AtomicRequest take_lock(int lock, int64_t ms, const char* condition = "NX") {
+inline node::StepsRequest take_lock(int lock, int64_t ms, const char* condition = "NX") {
   return call_request(
       {"SET", "lock" + std::to_string(lock), "mine", "PX", std::to_string(ms), condition});
 }

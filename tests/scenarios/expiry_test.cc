@@ -198,7 +198,7 @@ TEST_CASE(
   story.run_for(seconds(10));
   // Their owners there take them for expired.
   for (const std::string& key : keys) {
-    story.call(wrong[0], node::GetRequest{.key = key, .level = {node::Level::kOne}});
+    story.call(wrong[0], node::RecordRequest{.key = key, .level = {node::Level::kOne}});
   }
   for (const size_t i : wrong) story.node(i).wall().correct();
   story.heal_network();

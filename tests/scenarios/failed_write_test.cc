@@ -34,7 +34,7 @@ std::string run_behind_a(WriteStory& story, node::Request request) {
 }
 
 Values causal_values(WriteStory& story, size_t i) {
-  const auto reply = story.call(i, node::GetRequest{"k", {}, node::ValueKind::kCausal});
+  const auto reply = story.call(i, node::RecordRequest{"k", {}, node::ValueKind::kCausal});
   REQUIRE(std::holds_alternative<node::CausalReply>(*reply));
   return std::get<node::CausalReply>(*reply).values;
 }
@@ -95,7 +95,7 @@ TEST_CASE("failed writes: an INCR that one owner has undoes no later write, also
   SUBCASE("a new expiry") {
     CHECK(run_behind_a(story, pexpire_request("k", 3'600'000)) == "1");
     CHECK(story.run_without({kC}, kZ, get_request("k")) == "1");
-    CHECK(std::get<node::GetReply>(*story.get(kZ, "k")).expires_at_ms != 0);
+    CHECK(std::get<node::RecordReply>(*story.get(kZ, "k")).expires_at_ms != 0);
   }
 }
 
@@ -131,7 +131,7 @@ TEST_CASE("failed writes: a causal deletion that finds another at one owner make
   WriteStory story;
   REQUIRE(story.run(kA, CausalStory::putv("k", "v", "")) == "OK");
   story.run_for(seconds(1));
-  const auto read = story.call(kA, node::GetRequest{"k", {}, node::ValueKind::kCausal});
+  const auto read = story.call(kA, node::RecordRequest{"k", {}, node::ValueKind::kCausal});
   const auto deletion =
       CausalStory::putv("k", std::nullopt, std::get<node::CausalReply>(*read).context);
   story.leave_with(kA, kX, deletion);

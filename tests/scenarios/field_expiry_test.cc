@@ -60,7 +60,7 @@ TEST_CASE("fields: a hash is gone with its last one, and keeps an expiry of its 
   FieldStory story;
   story.set_field(0, "early", 1000);
   story.set_field(1, "late", 3000);
-  CHECK(std::get<node::GetReply>(*story.get(2, "h")).expires_at_ms == 0);
+  CHECK(std::get<node::RecordReply>(*story.get(2, "h")).expires_at_ms == 0);
   CHECK(story.run(2, {"PEXPIREAT", "h", "4102444800123"}) == "1");
   CHECK(heard_of(story.call(0, calls_on({"h", "copy"}, {{"COPY", "h", "copy"}}))) == "1");
   story.run_for(seconds(2));
@@ -78,10 +78,10 @@ TEST_CASE("fields: the end of one ends a WATCH, and a lifetime that was renewed 
     story.set_field(0, "lasting", kHourMs);
     story.set_field(0, "f", 1000);
     if (renews) story.set_field(0, "f", kHourMs);
-    node::AtomicRequest exec = call_request({"HLEN", "h"});
+    node::StepsRequest exec = call_request({"HLEN", "h"});
     exec.command.set_is_watched(true);
     exec.command.set_had_value(true);
-    exec.command.set_watched_hlc(std::get<node::GetReply>(*story.get(1, "h")).changed);
+    exec.command.set_watched_hlc(std::get<node::RecordReply>(*story.get(1, "h")).changed);
     story.run_for(seconds(2));
     CHECK(heard_of(story.call(1, exec)) == (renews ? "2" : "changed"));
   }

@@ -213,9 +213,9 @@ TEST_CASE("flush: a transaction that has asked before it runs again behind it") 
 TEST_CASE("flush: it ends the WATCH of an absent key that was written in between") {
   WriteStory story;
   const auto watching = [&] {
-    const auto read = std::get<node::GetReply>(*story.get(kX, "k"));
+    const auto read = std::get<node::RecordReply>(*story.get(kX, "k"));
     node::Request request = flush_incr("k");
-    pb::AtomicCommand& watch = std::get<node::AtomicRequest>(request).command;
+    pb::StepList& watch = std::get<node::StepsRequest>(request).command;
     watch.set_is_watched(true);
     watch.set_watched_at(read.read_at);
     watch.set_watched_flush(read.flush);
@@ -232,7 +232,7 @@ TEST_CASE("flush: a kept write from before it is not handed over") {
   WriteStory story;
   auto kept = std::get<node::PutRequest>(node::Request(put_request("k", "v")));
   REQUIRE(story.run(kY, FlushRequest{}) == "OK");
-  const auto read = std::get<node::GetReply>(*story.get(kX, "k"));
+  const auto read = std::get<node::RecordReply>(*story.get(kX, "k"));
   kept.kept_under = storage::Version{read.read_at, NodeId{1}};
   for (const uint64_t flush : {uint64_t{0}, read.flush}) {
     kept.kept_flush = flush;

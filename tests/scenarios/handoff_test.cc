@@ -18,7 +18,7 @@ struct HandoffStory : Story {
   explicit HandoffStory(Duration purge_hold = node::RepairConfig().purge_hold)
       : Story(ClusterOptions{.nodes = 5,
                              .repair = {.pass_interval = seconds(5),
-                                        .settle_time = seconds(1),
+                                        .pass_delay = seconds(1),
                                         .purge_age = seconds(1),
                                         .purge_hold = purge_hold}}) {
     form();

@@ -61,9 +61,9 @@ TEST_CASE("health: writes do not wait for a member that no stream reaches") {
     for (size_t i = 0; i < story.size(); ++i) {
       CAPTURE(k);
       CAPTURE(i);
-      const node::AtomicRequest request = incr_request(std::to_string(k));
+      const node::StepsRequest request = incr_request(std::to_string(k));
       const Instant began = story.now();
-      CHECK(std::holds_alternative<node::AtomicReply>(*story.call(i, request)));
+      CHECK(std::holds_alternative<node::StepsReply>(*story.call(i, request)));
       CHECK(story.now() - began < seconds(1));
     }
   }

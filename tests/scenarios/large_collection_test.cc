@@ -46,7 +46,7 @@ struct PagesStory : Story {
 TEST_CASE("large collections: the lists of the simulator have three levels") {
   PagesStory story;
   story.fill("", 16);
-  const auto read = std::get<node::GetReply>(*story.get(0, "list"));
+  const auto read = std::get<node::RecordReply>(*story.get(0, "list"));
   bool is_damaged = false;
   CHECK(storage::tree::Root::parse(read.value(), is_damaged).node.height >= 2);
 }

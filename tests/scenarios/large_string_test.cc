@@ -49,7 +49,7 @@ TEST_CASE("large strings: a write whose daemon dies at any moment happens whole 
     story.run_for(std::chrono::microseconds(20 * round * round));
     story.crash(dying);
     story.run_for(seconds(10));
-    // A write settles what the dead one has left.
+    // A write ends what the dead one has left.
     REQUIRE(heard_of(story.call(other, on_text({"APPEND", "text", ""}))) == "300");
     const std::string found = story.read(other, "text");
     REQUIRE((found == text || found == changed));

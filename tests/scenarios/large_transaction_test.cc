@@ -28,7 +28,7 @@ node::Request set_all(const Words& keys, const std::string& value) {
 }
 
 bool is_served(const node::Reply* reply) {
-  return reply != nullptr && std::holds_alternative<node::AtomicReply>(*reply);
+  return reply != nullptr && std::holds_alternative<node::StepsReply>(*reply);
 }
 
 TEST_CASE("large transactions: large values are whole wherever the coordinator dies") {
@@ -60,7 +60,7 @@ TEST_CASE("large transactions: those that wait for the same keys share their wri
     story.submit(0, request_on({"a", "b"}, {call_step({"INCR", "a"}), call_step({"DECR", "b"})}),
                  [&](const node::Reply* reply) {
                    REQUIRE(is_served(reply));
-                   sums.insert(std::get<node::AtomicReply>(*reply).outcome.steps(0).value());
+                   sums.insert(std::get<node::StepsReply>(*reply).outcome.steps(0).value());
                  });
   }
   story.run_for(seconds(1));
@@ -75,7 +75,7 @@ TEST_CASE("large transactions: one that fails takes none of those with it that w
   std::optional<bool> first;
   std::optional<bool> second;
   story.submit(0, set_all({"a", "causal"}, "1"), [&](const node::Reply* reply) {
-    first = std::get<node::AtomicReply>(*reply).outcome.steps(0).error().empty();
+    first = std::get<node::StepsReply>(*reply).outcome.steps(0).error().empty();
   });
   story.submit(0, set_all({"a", "b"}, "2"), [&](auto* reply) { second = is_served(reply); });
   story.run_for(seconds(1));
@@ -87,14 +87,14 @@ TEST_CASE("large transactions: one that fails takes none of those with it that w
 TEST_CASE("large transactions: one that aborts undoes its own writes, and no others") {
   LargeStory story;
   for (const Words& keys : {Words{"a"}, Words{"b", "c"}}) {
-    const pb::AtomicStep count =
+    const pb::Step count =
         script_step("for _, key in ipairs(KEYS) do redis.call('INCR', key) end", keys);
     for (int i = 0; i < 9; ++i) {
       const bool aborts = i % 3 == 1;
-      const pb::AtomicStep last = script_step(aborts ? "redis.pcall('FLUSHDB')" : "return 1");
+      const pb::Step last = script_step(aborts ? "redis.pcall('FLUSHDB')" : "return 1");
       story.submit(0, request_on(keys, {count, last}), [aborts](const node::Reply* reply) {
         REQUIRE(is_served(reply));
-        CHECK(std::get<node::AtomicReply>(*reply).outcome.steps(0).aborts() == aborts);
+        CHECK(std::get<node::StepsReply>(*reply).outcome.steps(0).aborts() == aborts);
       });
     }
     story.run_for(seconds(1));

@@ -89,7 +89,7 @@ TEST_CASE(
   ExpiryStory story;
   std::vector<node::Request> requests;
   for (int k = 0; k < 60; ++k) {
-    const node::AtomicRequest lock = call_request({"SETEX", std::to_string(k), "100", "v"});
+    const node::StepsRequest lock = call_request({"SETEX", std::to_string(k), "100", "v"});
     if (k % 3 == 0) REQUIRE(story.call(2, lock));  // the key exists
     requests.push_back(k % 3 == 2 ? node::Request(put_request(lock.key, "v", 100'000)) : lock);
   }

@@ -27,18 +27,18 @@ struct Story {
     steps.push_back(command_from({words}));
     return history.begin(now += Duration(1000), steps.back());
   }
-  void end(LinearHistory::Id id, node::AtomicState before) {
-    const pb::AtomicOutcome outcome = apply_to(before, steps[id]);
+  void end(LinearHistory::Id id, node::KeyState before) {
+    const pb::StepListOutcome outcome = apply_to(before, steps[id]);
     history.end(id, now += Duration(1000), &outcome);
   }
-  void run(const Words& words, const node::AtomicState& before = {}) { end(begin(words), before); }
+  void run(const Words& words, const node::KeyState& before = {}) { end(begin(words), before); }
   bool is_linear() {
     const LinearHistory::Finding finding = history.check(kSlackMs);
     CHECK_FALSE(finding.is_too_hard);
     return finding.violation.empty();
   }
 
-  std::vector<pb::AtomicCommand> steps;
+  std::vector<pb::StepList> steps;
 };
 
 TEST_CASE("linear history: every increment counts once") {
@@ -186,12 +186,12 @@ TEST_CASE("linear history: a key is there until it expires") {
 LinearHistory random_history(uint64_t seed, size_t operations, size_t clients) {
   struct Client {
     std::optional<LinearHistory::Id> id;
-    pb::AtomicCommand command;
-    std::optional<pb::AtomicOutcome> outcome;
+    pb::StepList command;
+    std::optional<pb::StepListOutcome> outcome;
   };
   Random random(seed);
   LinearHistory history;
-  node::AtomicState state;
+  node::KeyState state;
   std::vector<Client> all(clients);
   uint64_t values = 0;
   for (Instant now{}; history.size() < operations; now += Duration(1000)) {
@@ -232,9 +232,9 @@ TEST_CASE("linear history: what a key that behaves answers to ten clients is lin
 TEST_CASE("linear history: one wrong answer after three hundred commands is found") {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     LinearHistory history = random_history(seed, 300, 4);
-    const pb::AtomicCommand get = command_from({{"GET", "k"}});
-    node::AtomicState state{"never written"};
-    const pb::AtomicOutcome outcome = apply_to(state, get);
+    const pb::StepList get = command_from({{"GET", "k"}});
+    node::KeyState state{"never written"};
+    const pb::StepListOutcome outcome = apply_to(state, get);
     history.end(history.begin(Instant(std::chrono::hours(1)), get), Instant(std::chrono::hours(1)),
                 &outcome);
     CHECK(history.check(kSlackMs).violation.find("'never written'") != std::string::npos);

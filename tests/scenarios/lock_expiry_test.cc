@@ -45,7 +45,7 @@ TEST_CASE("expiry: an owner whose floor alone is ahead ends no lock while anothe
   for (size_t i = 0; i < 3; ++i) story.node(i).wall().jump(kHourMs);
   story.run_for(seconds(4));
   for (const size_t i : {1, 2}) story.crash(i);
-  story.call(0, node::GetRequest{"old", {node::Level::kOne}});
+  story.call(0, node::RecordRequest{"old", {node::Level::kOne}});
   story.run_for(std::chrono::milliseconds(100));
   story.crash(0);
   for (size_t i = 0; i < 3; ++i) story.node(i).wall().correct();
@@ -166,7 +166,7 @@ TEST_CASE("expiry: members that keep stalling together go on with locks") {
       story.run_for(std::chrono::milliseconds(1200));
       for (size_t i = 0; i < members; ++i) story.node(i).resume();
       story.submit(0, take_lock(k, 1000), [&](const node::Reply* reply) {
-        answered += std::get_if<node::AtomicReply>(reply) != nullptr;
+        answered += std::get_if<node::StepsReply>(reply) != nullptr;
       });
       story.run_for(std::chrono::milliseconds(1800));
     }

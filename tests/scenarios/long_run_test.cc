@@ -80,7 +80,7 @@ TEST_CASE("long runs: so does a transaction whose steps each need the page behin
   RunStory story;
   story.eval(0, "for i = 1, 400 do redis.call('RPUSH', 'c', i) end", {"c"});
   story.run_for(seconds(1));
-  std::vector<pb::AtomicStep> steps;
+  std::vector<pb::Step> steps;
   for (int i = 0; i < kPops; ++i)
     steps.append_range(std::vector{call_step({"LPOP", "c"}), script_step(kBusy + "return 0")});
   const WorkCounter counter;
@@ -227,7 +227,7 @@ TEST_CASE("questions: a user hears only of its keys") {
   RunStory story;
   for (const char* const key : {"own:1", "foreign"}) story.set(0, key, "v");
   const auto ask = [&](const std::string& question, bool may_read = true) {
-    pb::AtomicStep step = script_step(kSorted + kScan + "return " + question);
+    pb::Step step = script_step(kSorted + kScan + "return " + question);
     step.set_denies_channels(true);
     step.set_denies_read(!may_read);
     step.add_key_patterns("own:*");
@@ -246,7 +246,7 @@ TEST_CASE("questions: a scan waits for no lock of its own script") {
     WriteStory story;
     // The keys stay intents, of which the owners have only a notice.
     const auto stalled = stall(story, set_both("new"), [](const Entry& entry) {
-      return entry.head.verb == node::Verb::kSettle;
+      return entry.head.verb == node::Verb::kRewrite;
     });
     const auto answer = story.begin(
         WriteStory::kY,

@@ -21,7 +21,7 @@ struct LossStory : OldDiskStory {
                                     .partitions = partitions,
                                     .copy_block_bytes = 128,
                                     .repair = {.pass_interval = Seconds(5),
-                                               .settle_time = Seconds(1),
+                                               .pass_delay = Seconds(1),
                                                .purge_age = Seconds(1),
                                                .scrub_interval = Seconds(300)}}) {
     write_keys(0, 60, "v");

@@ -183,7 +183,7 @@ TEST_CASE("moves: after force, every quorum has the writes that one survivor hel
   const Duration never = std::chrono::hours(1);
   for (const size_t missed : {0, 1}) {
     MoveStory story(
-        ClusterOptions{.nodes = 5, .repair = {.pass_interval = never, .settle_time = never}});
+        ClusterOptions{.nodes = 5, .repair = {.pass_interval = never, .pass_delay = never}});
     story.begin(4);
     const size_t holder = 1 - missed;
     story.crash(missed);
@@ -233,7 +233,7 @@ TEST_CASE("moves: a daemon that is no longer a member sends clients to the other
 TEST_CASE("moves: after force, a survivor that leaves hands over what only it holds") {
   const Duration never = std::chrono::hours(1);
   MoveStory story(
-      ClusterOptions{.nodes = 4, .repair = {.pass_interval = never, .settle_time = never}});
+      ClusterOptions{.nodes = 4, .repair = {.pass_interval = never, .pass_delay = never}});
   story.begin(4);
   story.crash(0);
   story.run_for(seconds(20));
@@ -266,9 +266,9 @@ TEST_CASE("move: writes with large answers get them while the owners change") {
     int running = 16;
     for (int k = 0; k < running; ++k) {
       const std::string value(20'000, static_cast<char>('a' + round % 26));
-      const node::AtomicRequest swap = call_request({"GETSET", "large" + std::to_string(k), value});
+      const node::StepsRequest swap = call_request({"GETSET", "large" + std::to_string(k), value});
       story.submit(0, swap, [&](const node::Reply* reply) {
-        errors += !std::holds_alternative<node::AtomicReply>(*reply);
+        errors += !std::holds_alternative<node::StepsReply>(*reply);
         --running;
       });
     }

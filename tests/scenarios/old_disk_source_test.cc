@@ -45,7 +45,7 @@ TEST_CASE("old disk: the two other owners are healed while it waits") {
   CHECK(story.node(0).metrics().hints == 0);
   story.crash(0);
   for (const auto& [key, value] : story.written)
-    CHECK(heard(story.call(1, node::GetRequest{key, {node::Level::kOne}})) == value);
+    CHECK(heard(story.call(1, node::RecordRequest{key, {node::Level::kOne}})) == value);
 }
 
 TEST_CASE("bad block: a store that is set aside first hands on what another owner cannot read") {

@@ -267,7 +267,7 @@ TEST_CASE("old disk: a daemon whose disk nobody can confirm serves no reads or w
   story.crash(0);
   story.isolate(0);
   story.start(0);
-  node::GetRequest get;
+  node::RecordRequest get;
   get.key = "k";
   get.level = {.kind = node::Level::kOne};
   CHECK(refused(heard(story.call(0, get))));

@@ -29,7 +29,7 @@ struct BusyStory : MoveStory {
            [this, i, began = now()](const node::Reply* reply) {
              if (reply == nullptr) return;
              longest = std::max(longest, now() - began);
-             ++(std::holds_alternative<node::AtomicReply>(*reply) ? served : refused);
+             ++(std::holds_alternative<node::StepsReply>(*reply) ? served : refused);
              queue().after({}, [this, i] { send(i); });
            });
   }

@@ -41,10 +41,10 @@ struct PubsubStory : Story {
     settle();
   }
   std::string run_by_digest(size_t i, const std::string& script) {
-    pb::AtomicStep step = script_step(script, {"k"});
+    pb::Step step = script_step(script, {"k"});
     step.clear_script();
     const pb::StepOutcome outcome =
-        std::get<node::AtomicReply>(*call(i, request_on({"k"}, {step}))).outcome.steps(0);
+        std::get<node::StepsReply>(*call(i, request_on({"k"}, {step}))).outcome.steps(0);
     return outcome.error().empty() ? outcome.value() : outcome.error().substr(0, 8);
   }
 
@@ -182,11 +182,11 @@ TEST_CASE("functions: no daemon runs replaced code, not even one that cannot rea
   };
   // Without keys it needs no other daemon.
   const auto run = [&story](size_t i) -> std::string {
-    pb::AtomicStep step = script_step("", {});
+    pb::Step step = script_step("", {});
     step.clear_script();
     step.set_function("f");
     const auto reply = story.call(i, request_on({}, {step}));
-    const auto* const done = std::get_if<node::AtomicReply>(&*reply);
+    const auto* const done = std::get_if<node::StepsReply>(&*reply);
     return done != nullptr ? done->outcome.steps(0).value() : "refused";
   };
   load("1");

@@ -21,7 +21,7 @@ constexpr size_t kX = WriteStory::kX, kY = WriteStory::kY, kZ = WriteStory::kZ;
 
 // A deletion is old enough once the fence has taken its next step, within a second.
 constexpr node::RepairConfig kPurgesOnRequest{
-    .pass_interval = hours(1), .settle_time = hours(1), .purge_age = {}, .purge_hold = {}};
+    .pass_interval = hours(1), .pass_delay = hours(1), .purge_age = {}, .purge_hold = {}};
 
 uint32_t partition_of(WriteStory& story, const std::string& key) {
   return story.newest_view()->partition_of(key);
@@ -71,7 +71,7 @@ TEST_CASE("purge rules: a late repair would bring back a value whose deletion wa
   const auto tell = [](WriteStory& story) {
     REQUIRE(story.run_without({kC}, kY, put_request("k", "v")) == "OK");
     story.hold_stores(kX, {kC});
-    const std::string seen = story.run(kX, node::GetRequest{"k", {node::Level::kAll}});
+    const std::string seen = story.run(kX, node::RecordRequest{"k", {node::Level::kAll}});
     const std::string deleted = story.run(kZ, delete_request("k"));
     purge(story, "k");
     story.let_pass(kX);

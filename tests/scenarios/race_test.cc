@@ -21,9 +21,9 @@ using Replies = std::vector<node::Reply>;
 
 // Of the request, or of its step.
 bool is_error(const node::Reply& reply) {
-  const auto* const atomic = std::get_if<node::AtomicReply>(&reply);
-  return atomic != nullptr ? !atomic->outcome.steps(0).error().empty()
-                           : std::holds_alternative<node::ErrorReply>(reply);
+  const auto* const done = std::get_if<node::StepsReply>(&reply);
+  return done != nullptr ? !done->outcome.steps(0).error().empty()
+                         : std::holds_alternative<node::ErrorReply>(reply);
 }
 
 struct RaceStory : CausalStory {
@@ -118,7 +118,7 @@ TEST_CASE("races: of causal and ordinary writes one kind gets WRONGTYPE, and the
     const bool counts = k % 2 == 0;
     const node::Request ordinary = counts ? incr_request(key) : put_request(key, "2");
     std::vector<node::Request> requests{causal, causal, ordinary, ordinary};
-    requests.insert(requests.end(), k % 4, node::GetRequest{key, {}, node::ValueKind::kCausal});
+    requests.insert(requests.end(), k % 4, node::RecordRequest{key, {}, node::ValueKind::kCausal});
     const Replies replies = story.race(requests);
     const bool is_causal = !is_wrong_type(replies[0]);
     for (size_t i = 0; i < 4; ++i) {
@@ -190,7 +190,7 @@ TEST_CASE("races: commands on large values do not wait for slow scripts") {
   const auto slow = story.begin(kX, request_on({"k"}, {script_step("while true do end", {"k"})}));
   for (const Words& words : {Words{"EXPIRE", "string", "100"}, Words{"HSET", "hash", "a", "1"}}) {
     const auto reply = story.call(kX, request_on({words[1]}, {call_step(words)}));
-    CHECK(std::get<node::AtomicReply>(*reply).outcome.steps(0).value() == ":1\r\n");
+    CHECK(std::get<node::StepsReply>(*reply).outcome.steps(0).value() == ":1\r\n");
   }
   CHECK(slow->empty());
 }
@@ -232,7 +232,7 @@ TEST_CASE("races: a read that goes on behind later writes keeps its deadline") {
   story.leave_with(WriteStory::kA, WriteStory::kY, incr_request("k"));
   story.crash(WriteStory::kC);
   story.hold_all(kX, {WriteStory::kA, WriteStory::kB});
-  const auto read = story.begin(kX, node::GetRequest{"k", {}});
+  const auto read = story.begin(kX, node::RecordRequest{"k", {}});
   story.run_for(Cluster::kRequestTimeout - milliseconds(100));
   story.let_pass(kX);
   story.hold_stores(kX, {WriteStory::kA, WriteStory::kB});

@@ -21,7 +21,7 @@ struct RepairStory : Story {
             .nodes = 3,
             .partitions = partitions,
             .repair = {
-                .pass_interval = seconds(5), .settle_time = seconds(1), .purge_age = seconds(1)}}) {
+                .pass_interval = seconds(5), .pass_delay = seconds(1), .purge_age = seconds(1)}}) {
     form();
   }
 
@@ -218,7 +218,7 @@ void check_needed(node::Rule rule, size_t (*story)(node::RuleSet)) {
 }
 
 constexpr node::RepairConfig kQuick{.pass_interval = seconds(5),
-                                    .settle_time = seconds(1),
+                                    .pass_delay = seconds(1),
                                     .purge_age = seconds(1),
                                     .purge_hold = seconds(1)};
 
@@ -284,7 +284,7 @@ size_t count_returned(node::RuleSet rules, bool while_it_moves) {
     story.submit(2, std::move(put), [](const node::Reply* reply) { CHECK(reply == nullptr); });
   }
   story.run_for(seconds(1));
-  story.crash(2);  // or its hints would settle the keys
+  story.crash(2);  // or its hints would heal the keys
   story.start(2);
   story.ask_all(0, delete_request);
   REQUIRE(
@@ -309,7 +309,7 @@ TEST_CASE("rules: what only a new owner has must not be read") {
                [](node::RuleSet rules) { return count_returned(rules, true); });
 }
 
-TEST_CASE("repair: keys of one position are compared, however many pages they fill") {
+TEST_CASE("repair: keys of one position are compared, however many ranges they fill") {
   RepairStory story(1);
   for (uint32_t k = 0; k < 60; ++k) {
     REQUIRE(story.set(0, story.keys.emplace_back(storage::key_of_one_position(k)), "old") == "OK");

@@ -117,19 +117,19 @@ TEST_CASE("scan: a call reads no more partitions than it needs, and only from a 
   ScanStory story;
   for (int i = 0; i < 320; ++i) CHECK(story.set(0, "key" + std::to_string(i), "v") == "OK");
   story.run_for(seconds(1));
-  const auto pages_read = [&] {
-    uint64_t pages = 0;
-    for (size_t i = 0; i < story.size(); ++i) pages += story.node(i).metrics().replica_reads;
-    return pages;
+  const auto ranges_read = [&] {
+    uint64_t ranges = 0;
+    for (size_t i = 0; i < story.size(); ++i) ranges += story.node(i).metrics().replica_reads;
+    return ranges;
   };
-  const uint64_t before = pages_read();
+  const uint64_t before = ranges_read();
   uint64_t calls = 1;
   CHECK(story.scan([&](size_t) { ++calls; }).size() == 320);
   // A quarter of the calls go on into the next partition.
-  CHECK(pages_read() - before < 3 * calls);
+  CHECK(ranges_read() - before < 3 * calls);
 }
 
-TEST_CASE("scan: only the first pages wait for an owner that is silent") {
+TEST_CASE("scan: only the first ranges wait for an owner that is silent") {
   for (const size_t silent : {1u, 2u}) {
     ScanStory story;
     for (int i = 0; i < 100; ++i) CHECK(story.set(0, "key" + std::to_string(i), "v") == "OK");
@@ -139,7 +139,7 @@ TEST_CASE("scan: only the first pages wait for an owner that is silent") {
       return story.now() - began;
     };
     const Duration usual = time_calls();
-    story.node(silent).set_sieve([](const pb::Envelope& message) { return message.has_page(); });
+    story.node(silent).set_sieve([](const pb::Envelope& message) { return message.has_range(); });
     CHECK(time_calls() < 2 * usual);
   }
 }
@@ -154,7 +154,7 @@ TEST_CASE("scan: without a majority of a partition's owners it says so") {
   CHECK(refused(heard(story.call(0, node::KeysRequest{"*", {}}))));
 }
 
-TEST_CASE("scan: KEYS goes on for as long as its pages come") {
+TEST_CASE("scan: KEYS goes on for as long as its ranges come") {
   Story story(ClusterOptions{.nodes = 3, .partitions = 4096});
   story.form();
   CHECK(story.set(0, "one", "v") == "OK");
@@ -195,7 +195,7 @@ TEST_CASE("scan: RANDOMKEY is soon through an empty database beside a full one")
   const auto reply = story.call(0, node::RandomKeyRequest{.level = {}, .database = 1});
   REQUIRE(std::holds_alternative<node::ScanReply>(*reply));
   CHECK(std::get<node::ScanReply>(*reply).keys.empty());
-  // Only its first scan passes the other keys in small pages, until its time is over.
+  // Only its first scan passes the other keys in small ranges, until its time is over.
   CHECK(story.now() - began < 3 * node::Scanner::kScanTimeMax);
 }
 

@@ -219,9 +219,9 @@ TEST_CASE("scan: expired keys cost no round trip of their own") {
   const uint64_t reads = story.node(0).metrics().replica_reads;
   node::ScanRequest scan;
   scan.count = 10;
-  const auto page = std::get<node::ScanReply>(*story.call(0, scan));
-  CHECK(page.keys == std::vector<std::string>{"kept"});
-  CHECK(page.cursor == 0);
+  const auto range = std::get<node::ScanReply>(*story.call(0, scan));
+  CHECK(range.keys == std::vector<std::string>{"kept"});
+  CHECK(range.cursor == 0);
   CHECK(story.node(0).metrics().replica_reads - reads < 10);
 }
 

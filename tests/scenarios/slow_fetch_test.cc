@@ -29,8 +29,8 @@ struct FetchStory : Story {
   // So many clients read it, again and again until then.
   void start_clients(int count, Instant until = {}) {
     for (int i = 0; i < count; ++i) {
-      submit(0, node::GetRequest{key, level}, [=, this](const node::Reply* reply) {
-        served += std::holds_alternative<node::GetReply>(*reply);
+      submit(0, node::RecordRequest{key, level}, [=, this](const node::Reply* reply) {
+        served += std::holds_alternative<node::RecordReply>(*reply);
         if (now() < until) queue().after(milliseconds(10), [=, this] { start_clients(1, until); });
       });
     }

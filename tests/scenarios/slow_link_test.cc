@@ -125,7 +125,7 @@ TEST_CASE("slow link: a store that waits in a stream is not sent again") {
   int answered = 0;
   for (int i = 0; i < 60; ++i) {
     story.submit(0, write_by_step(std::to_string(i)), [&](const node::Reply* reply) {
-      answered += std::holds_alternative<node::AtomicReply>(*reply);
+      answered += std::holds_alternative<node::StepsReply>(*reply);
     });
   }
   story.run_for(seconds(1));
@@ -143,7 +143,7 @@ TEST_CASE("slow link: an owner whose promise is late is sent the value all the s
     }
   }
   const std::string key = story.key_of("n1");
-  REQUIRE(std::holds_alternative<node::AtomicReply>(*story.call(0, write_by_step(key))));
+  REQUIRE(std::holds_alternative<node::StepsReply>(*story.call(0, write_by_step(key))));
   story.run_for(milliseconds(500));
   CHECK(story.node(2).metrics().replica_merges >= story.node(0).metrics().replica_merges);
 }
@@ -267,10 +267,10 @@ TEST_CASE("slow link: commands need no link between the owners") {
   story.run_for(seconds(40));
   for (int k = 0; k < 80; ++k) {
     CAPTURE(k);
-    const node::AtomicRequest request =
+    const node::StepsRequest request =
         call_request({"GETSET", std::to_string(k / 2), std::string(20'000, 'x')});
     const Instant began = story.now();
-    REQUIRE(std::holds_alternative<node::AtomicReply>(*story.call(0, request)));
+    REQUIRE(std::holds_alternative<node::StepsReply>(*story.call(0, request)));
     REQUIRE(story.now() - began < seconds(1));
   }
 }
@@ -301,7 +301,7 @@ TEST_CASE("slow link: a member gets the values that it has missed, however long 
 TEST_CASE("slow link: a value that would not cross it in time can be deleted") {
   SlowLink story;
   const node::Request request = call_request({"SETNX", "k", std::string(kHugeBytes, 'v')});
-  REQUIRE(std::holds_alternative<node::AtomicReply>(*story.call(0, request)));
+  REQUIRE(std::holds_alternative<node::StepsReply>(*story.call(0, request)));
   story.run_for(seconds(1));
   for (size_t i = 0; i < story.size(); ++i) story.crash(i);
   story.form();

@@ -17,7 +17,7 @@ namespace torc::sim {
 inline std::string heard(const std::optional<node::Reply>& reply) {
   if (!reply) return "(died)";
   if (std::holds_alternative<node::PutReply>(*reply)) return "OK";
-  if (const auto* got = std::get_if<node::GetReply>(&*reply)) {
+  if (const auto* got = std::get_if<node::RecordReply>(&*reply)) {
     return got->found ? std::string(got->value()) : "(nothing)";
   }
   switch (std::get<node::ErrorReply>(*reply).code) {

@@ -20,10 +20,10 @@ constexpr uint32_t kClient = 7;
 constexpr Duration kPromise = seconds(2);
 
 node::Request tracked_get(const std::string& key) {
-  return node::GetRequest{.key = key, .level = {}, .chain = {.is_tracked = true}};
+  return node::RecordRequest{.key = key, .level = {}, .chain = {.is_tracked = true}};
 }
 
-pb::AtomicStep tracked(pb::AtomicStep step) {
+pb::Step tracked(pb::Step step) {
   step.set_is_tracked(true);
   return step;
 }
@@ -258,9 +258,9 @@ class Caches {
   // Of the first step; nullopt after an error.
   std::optional<int64_t> see(const std::string& key, const node::Reply* reply) {
     std::string text;
-    if (const auto* const got = std::get_if<node::GetReply>(reply)) {
+    if (const auto* const got = std::get_if<node::RecordReply>(reply)) {
       text = got->found ? got->value() : "nil";
-    } else if (const auto* const done = std::get_if<node::AtomicReply>(reply)) {
+    } else if (const auto* const done = std::get_if<node::StepsReply>(reply)) {
       text = words_in(done->outcome.steps(0).value()).at(0);
     } else {
       return std::nullopt;

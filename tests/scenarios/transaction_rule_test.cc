@@ -31,7 +31,8 @@ bool is_intent_on_b(const Entry& entry) {
 }
 
 bool resolves_b(const Entry& entry) {
-  return (entry.head.verb == Verb::kSettle || entry.head.verb == Verb::kNotice) && entry.key == "b";
+  return (entry.head.verb == Verb::kRewrite || entry.head.verb == Verb::kNotice) &&
+         entry.key == "b";
 }
 
 TEST_CASE("transaction rules: one whose intent was refused would lose that write") {

@@ -129,7 +129,7 @@ TEST_CASE("transactions: whoever meets an intent that is not committed finds the
   TransactionStory story;
   REQUIRE(story.set(1, "a", "old") == "OK");
   story.lock_both_and_die(story.set_both("new"));
-  CHECK(heard(story.call(1, node::GetRequest{"a", {node::Level::kOne}})) == "old");
+  CHECK(heard(story.call(1, node::RecordRequest{"a", {node::Level::kOne}})) == "old");
   CHECK(story.scan(2) == Words{"a"});
   CHECK(story.read(1, "a") == "old");
   CHECK(story.run(2, incr_request("b")) == "1");
@@ -181,7 +181,7 @@ TEST_CASE("transactions: a lock of format 3 goes by its slot") {
       slot.add_keys()->set_name(key);
       slot.mutable_keys()->rbegin()->mutable_written()->set_value("5");
     }
-    const auto version = std::get<node::GetReply>(*story.get(0, "c")).version;
+    const auto version = std::get<node::RecordReply>(*story.get(0, "c")).version;
     const storage::OldForm form{.ballot = {version.hlc - 1, version.node}};
     const std::string locked =
         storage::encode({.version = version, .value = "1", .lock = slot.lock(), .old = form});
@@ -203,9 +203,9 @@ TEST_CASE("transactions: a lock of format 3 goes by its slot") {
 TEST_CASE("transactions: a write ends a WATCH, and a lock alone does not") {
   TransactionStory story;
   REQUIRE(story.set(0, "a", "old") == "OK");
-  const auto read = std::get<node::GetReply>(*story.get(0, "a"));
+  const auto read = std::get<node::RecordReply>(*story.get(0, "a"));
   node::Request watching = story.set_both("new");
-  pb::AtomicCommand& watch = std::get<node::TransactionRequest>(watching).keys[0].watch;
+  pb::StepList& watch = std::get<node::TransactionRequest>(watching).keys[0].watch;
   watch.set_is_watched(true);
   watch.set_watched_hlc(read.changed);
   watch.set_watched_at(read.read_at);
@@ -222,7 +222,7 @@ TEST_CASE("transactions: daemons that want the same keys all get them") {
     story.submit(i % 3,
                  request_on({"a", "b"}, {call_step({"INCR", "a"}), call_step({"DECR", "b"})}),
                  [&](const node::Reply* reply) {
-                   done += std::holds_alternative<node::AtomicReply>(*reply);
+                   done += std::holds_alternative<node::StepsReply>(*reply);
                  });
   }
   story.run_for(seconds(6));
@@ -257,9 +257,10 @@ TEST_CASE("transactions: a large read of an intent does not pass the read before
   REQUIRE(story.set(1, "b", std::string(150, 'o')) == "OK");
   story.commit_and_die(story.set_both("new"));
   std::optional<bool> is_final;
-  node::GetRequest first{.key = "a", .level = {}, .bytes_max = 1000, .chain = {.has_next = true}};
+  node::RecordRequest first{
+      .key = "a", .level = {}, .bytes_max = 1000, .chain = {.has_next = true}};
   story.submit(1, first, [](const node::Reply*) {});
-  story.submit(1, node::GetRequest{.key = "b", .level = {}, .bytes_max = 150},
+  story.submit(1, node::RecordRequest{.key = "b", .level = {}, .bytes_max = 150},
                [&](const node::Reply* reply) { is_final = node::is_final(*reply); });
   story.run_for(seconds(3));
   CHECK(is_final == false);

@@ -13,7 +13,7 @@ namespace {
 struct ScriptStory : Story {
   ScriptStory() { form(); }
 
-  std::string run(size_t i, const Words& keys, const std::vector<pb::AtomicStep>& steps) {
+  std::string run(size_t i, const Words& keys, const std::vector<pb::Step>& steps) {
     return heard_of(call(i, request_on(keys, steps)));
   }
 };
@@ -79,8 +79,7 @@ TEST_CASE("undeclared keys: a script that only reads finds them, too") {
   REQUIRE(story.set(0, "pointer", "sum") == "OK");
   REQUIRE(story.set(0, "sum", "10") == "OK");
   for (const Words& keys : {Words{}, Words{"pointer"}, Words{"other", "pointer"}}) {
-    pb::AtomicStep step =
-        script_step("return redis.call('GET', redis.call('GET', 'pointer'))", keys);
+    pb::Step step = script_step("return redis.call('GET', redis.call('GET', 'pointer'))", keys);
     step.set_is_read_only(true);
     CHECK(story.run(1, keys, {step}) == "10");
   }
@@ -99,7 +98,7 @@ TEST_CASE("undeclared keys: in MULTI the commands around the script see the same
 TEST_CASE("undeclared keys: a user reaches only those that its patterns allow") {
   ScriptStory story;
   const auto set = [&](const std::string& key) {
-    pb::AtomicStep step = script_step("return redis.call('SET', ARGV[1], 'v')", {}, {key});
+    pb::Step step = script_step("return redis.call('SET', ARGV[1], 'v')", {}, {key});
     step.set_denies_channels(true);
     step.add_key_patterns("own:*");
     return story.run(0, {}, {step});

@@ -56,7 +56,7 @@ TEST_CASE("without time: one owner that lacks it fails no command of another dae
     for (int lock = 0; lock < kLocks; ++lock) {
       story.submit(1, call_request({"PSETEX", "lock" + std::to_string(lock), "1000", "mine"}),
                    [&](const node::Reply* reply) {
-                     taken += std::holds_alternative<node::AtomicReply>(*reply);
+                     taken += std::holds_alternative<node::StepsReply>(*reply);
                    });
       story.run_for(milliseconds(50));
     }

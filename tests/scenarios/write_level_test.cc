@@ -128,7 +128,7 @@ TEST_CASE("write level: the commands of one round wait together") {
   int done = 0;
   for (int k = 0; k < 100; ++k) {
     story.submit(0, incr_request("k", kAll), [&](const node::Reply* reply) {
-      done += std::holds_alternative<node::AtomicReply>(*reply);
+      done += std::holds_alternative<node::StepsReply>(*reply);
     });
   }
   story.run_for(seconds(1));

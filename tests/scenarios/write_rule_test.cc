@@ -200,9 +200,9 @@ TEST_CASE("write rules: so would a renewal that all owners get late") {
                  for (const char* key : {"other", "k"}) story.prepare(key, "v", 500);
                  const auto late = story.begin_and_stall(kX, pexpire_request("k", 600'000));
                  story.run_for(seconds(1));
-                 story.run(kY, node::GetRequest{"other", {node::Level::kAll}});
+                 story.run(kY, node::RecordRequest{"other", {node::Level::kAll}});
                  story.run_for(milliseconds(50));
-                 return Answers{story.run(kY, node::GetRequest{"k", {node::Level::kAll}}),
+                 return Answers{story.run(kY, node::RecordRequest{"k", {node::Level::kAll}}),
                                 story.finish(kX, late), story.read(kZ, "k")};
                });
 }
@@ -239,12 +239,12 @@ TEST_CASE("write rules: a SET would take a weak write with the HLC of its ballot
     });
     story.run_for(milliseconds(50));
     REQUIRE(story.finish(weak, weak_answer) == "OK");
-    node::AtomicRequest promise = vain_request("k");
+    node::StepsRequest promise = vain_request("k");
     promise.level = {node::Level::kAll};
     REQUIRE(story.run(kZ, std::move(promise)) == "0");
     story.let_pass(strong);
     REQUIRE(story.run_until([&] { return bool(acknowledged); }, seconds(1)));
-    const auto read = std::get<node::GetReply>(*story.get(kZ, "k"));
+    const auto read = std::get<node::RecordReply>(*story.get(kZ, "k"));
     return Answers{heard(read), read.version < acknowledged ? "older" : "not older"};
   };
   check_needed(Rule::kWeakApart, {"strong, not older", "weak, older"}, tell);

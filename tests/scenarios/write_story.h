@@ -33,7 +33,7 @@ class WriteStory : public Story {
                       size_t promise_slots = ClusterOptions().promise_slots,
                       Duration pass_interval = std::chrono::hours(1),
                       size_t summary_bytes_min = ClusterOptions().summary_bytes_min)
-      : WriteStory(rules, {.pass_interval = pass_interval, .settle_time = pass_interval},
+      : WriteStory(rules, {.pass_interval = pass_interval, .pass_delay = pass_interval},
                    promise_slots, summary_bytes_min) {}
 
   WriteStory(node::RuleSet rules, node::RepairConfig repair,

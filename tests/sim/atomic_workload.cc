@@ -9,17 +9,17 @@
 namespace torc::sim {
 namespace {
 
-using Step = pb::AtomicStep;
+using Step = pb::Step;
 
 // Of one key. The check takes longer the more there are.
 constexpr size_t kCommandsMax = 200;
 
-// All that a GetRequest tells, but for the stored bytes of a collection.
-pb::AtomicCommand reads_of(const std::string& key) {
+// All that a RecordRequest tells, but for the stored bytes of a collection.
+pb::StepList reads_of(const std::string& key) {
   return command_from({{"TYPE", key}, {"MGET", key}, {"PEXPIRETIME", key}});
 }
 
-node::AtomicState state_in(const node::GetReply& read) {
+node::KeyState state_in(const node::RecordReply& read) {
   if (!read.found) return {};
   return {std::string(read.value()), static_cast<uint64_t>(read.expires_at_ms), read.type};
 }
@@ -44,7 +44,7 @@ Words with_many(Words words, const std::string& value, bool are_pairs) {
 }
 
 // The whole of a collection, in an order that does not depend on how it is stored.
-void add_content_reads(const std::string& key, pb::AtomicCommand& command) {
+void add_content_reads(const std::string& key, pb::StepList& command) {
   *command.add_steps() = call_step({"SORT_RO", key, "ALPHA"});
   *command.add_steps() = call_step({"HMGET", key, "0", "1", "2", "3", "4", "field", "owner"});
 }
@@ -120,7 +120,7 @@ void AtomicWorkload::read_all(size_t i) {
   if (clients_ == 0) return;
   for (Key& key : keys_) {
     send(i, key, read(key), false);
-    node::AtomicRequest get{.key = key.name, .command = reads_of(key.name)};
+    node::StepsRequest get{.key = key.name, .command = reads_of(key.name)};
     add_content_reads(key.name, get.command);
     send(i, key, {.request = get, .command = get.command}, false);
   }
@@ -159,7 +159,7 @@ AtomicWorkload::Ask AtomicWorkload::write(const Key& key) {
 }
 
 AtomicWorkload::Ask AtomicWorkload::change(const Key& key) {
-  node::AtomicRequest request{.key = key.name, .command = {}};
+  node::StepsRequest request{.key = key.name, .command = {}};
   if (key.history.size() % 16 == 15) request.level = {node::Level::kAll};
   add_steps(key, request.command);
   Ask ask{.command = request.command};
@@ -168,7 +168,7 @@ AtomicWorkload::Ask AtomicWorkload::change(const Key& key) {
     request.command.set_watched_hlc(key.changed);
     request.command.set_had_value(key.state.value.has_value());
     ask.command = reads_of(key.name);
-    node::AtomicState watched = key.state;
+    node::KeyState watched = key.state;
     ask.watched = apply_to(watched, ask.command);
     ask.command.mutable_steps()->MergeFrom(request.command.steps());
   }
@@ -195,7 +195,7 @@ Words AtomicWorkload::lifetime_words(const std::string& key) {
   }
 }
 
-void AtomicWorkload::add_steps(const Key& key, pb::AtomicCommand& command) {
+void AtomicWorkload::add_steps(const Key& key, pb::StepList& command) {
   const auto call = [&](const Words& words) { *command.add_steps() = call_step(words); };
   const std::string& name = key.name;
   const std::string seen = key.state.value.value_or("");
@@ -248,26 +248,26 @@ void AtomicWorkload::hear(Key& key, LinearHistory::Id id, const Ask& ask,
   const Instant now = cluster_.now();
   if (const auto* error = std::get_if<node::ErrorReply>(&reply)) {
     hear_error(key, id, *error);
-  } else if (const auto* got = std::get_if<node::GetReply>(&reply)) {
+  } else if (const auto* got = std::get_if<node::RecordReply>(&reply)) {
     ++figures_.reads;
     key.state = state_in(*got);
-    const pb::AtomicOutcome outcome = apply_to(key.state, ask.command);
+    const pb::StepListOutcome outcome = apply_to(key.state, ask.command);
     key.changed = got->changed;
     key.history.end(id, now, &outcome);
-  } else if (const auto* done = std::get_if<node::AtomicReply>(&reply)) {
+  } else if (const auto* done = std::get_if<node::StepsReply>(&reply)) {
     if (done->outcome.is_changed()) {
       ++figures_.refused;
       return key.history.refuse(id);
     }
     ++figures_.commands;
-    pb::AtomicOutcome outcome = ask.watched;
+    pb::StepListOutcome outcome = ask.watched;
     outcome.mutable_steps()->MergeFrom(done->outcome.steps());
     key.history.end(id, now, &outcome);
   } else {
     ++figures_.commands;
     // A deletion tells whether there was something to delete.
     const auto& put = std::get<node::PutRequest>(ask.request);
-    pb::AtomicOutcome outcome;
+    pb::StepListOutcome outcome;
     outcome.add_steps()->set_value(std::get<node::PutReply>(reply).existed ? ":1\r\n" : ":0\r\n");
     key.history.end(id, now, put.tombstone ? &outcome : nullptr);
   }

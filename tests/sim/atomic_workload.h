@@ -55,16 +55,16 @@ class AtomicWorkload {
     Kind kind;
     LinearHistory history{};
     // As it was read last.
-    node::AtomicState state{};
+    node::KeyState state{};
     uint64_t changed = 0;
   };
 
   // One request: as the daemon gets it, and as the history has it.
   struct Ask {
     node::Request request{};
-    pb::AtomicCommand command{};
+    pb::StepList command{};
     // If the key is watched, the command begins with reads of it, and this is what they must find.
-    pb::AtomicOutcome watched{};
+    pb::StepListOutcome watched{};
   };
 
   void think();
@@ -76,7 +76,7 @@ class AtomicWorkload {
   static Ask read(const Key& key);
   Ask write(const Key& key);
   Ask change(const Key& key);
-  void add_steps(const Key& key, pb::AtomicCommand& command);
+  void add_steps(const Key& key, pb::StepList& command);
   Words lifetime_words(const std::string& key);
   void send(size_t i, Key& key, Ask ask, bool thinks);
   void hear(Key& key, LinearHistory::Id id, const Ask& ask, const node::Reply& reply);

@@ -22,44 +22,44 @@ inline std::string packed(const Words& words) {
   return list.take();
 }
 
-inline pb::AtomicStep call_step(const Words& words) {
-  pb::AtomicStep step;
+inline pb::Step call_step(const Words& words) {
+  pb::Step step;
   step.set_value(packed(words));
   step.set_is_read_only(!node::find_value_command(words.front())->writes());
   step.set_publishes(node::find_value_command(words.front())->publishes());
   return step;
 }
 
-inline pb::AtomicStep script_step(const std::string& script, const Words& keys = {},
-                                  const Words& arguments = {}) {
+inline pb::Step script_step(const std::string& script, const Words& keys = {},
+                            const Words& arguments = {}) {
   Words words{std::to_string(keys.size())};
   words.insert(words.end(), keys.begin(), keys.end());
   words.insert(words.end(), arguments.begin(), arguments.end());
-  pb::AtomicStep step;
-  step.set_kind(pb::AtomicStep::SCRIPT);
+  pb::Step step;
+  step.set_kind(pb::Step::SCRIPT);
   step.set_value(packed(words));
   step.set_script(script);
   step.set_sha(node::sha_of(script));
   return step;
 }
 
-inline pb::AtomicCommand command_from(const std::vector<Words>& calls) {
-  pb::AtomicCommand command;
+inline pb::StepList command_from(const std::vector<Words>& calls) {
+  pb::StepList command;
   for (const Words& words : calls) *command.add_steps() = call_step(words);
   return command;
 }
 
 // Of a command whose second word is its only key.
-inline node::AtomicRequest call_request(const Words& words) {
+inline node::StepsRequest call_request(const Words& words) {
   return {words.at(1), command_from({words})};
 }
 
 // Runs the steps on one key, without a Node.
-inline pb::AtomicOutcome apply_to(node::AtomicState& state, const pb::AtomicCommand& command,
-                                  uint64_t now_ms = 0) {
+inline pb::StepListOutcome apply_to(node::KeyState& state, const pb::StepList& command,
+                                    uint64_t now_ms = 0) {
   node::Key key{.state = std::move(state)};
   node::Keyspace keyspace{.keys = {&key, 1}, .now_ms = now_ms};
-  pb::AtomicOutcome outcome = node::apply(command, keyspace);
+  pb::StepListOutcome outcome = node::apply(command, keyspace);
   state = std::move(key.state);
   return outcome;
 }
@@ -74,13 +74,13 @@ inline node::BlockingRequest blocking_request(const Words& words, const Words& k
   return request;
 }
 
-// Atomic if there is one key, else a transaction.
-inline node::Request request_on(Words keys, const std::vector<pb::AtomicStep>& steps) {
+// A StepsRequest if there is one key, else a transaction.
+inline node::Request request_on(Words keys, const std::vector<pb::Step>& steps) {
   std::ranges::sort(keys);
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
-  pb::AtomicCommand command;
-  for (const pb::AtomicStep& step : steps) *command.add_steps() = step;
-  if (keys.size() == 1) return node::AtomicRequest{keys.front(), std::move(command)};
+  pb::StepList command;
+  for (const pb::Step& step : steps) *command.add_steps() = step;
+  if (keys.size() == 1) return node::StepsRequest{keys.front(), std::move(command)};
   node::TransactionRequest request{.keys = {}, .command = std::move(command)};
   for (std::string& key : keys) request.keys.push_back({std::move(key)});
   return request;

@@ -68,7 +68,7 @@ void CausalWorkload::act(size_t client) {
 
 void CausalWorkload::read(size_t i, size_t key, size_t client) {
   ++running_;
-  node::GetRequest request{cart_of(key), {}, node::ValueKind::kCausal};
+  node::RecordRequest request{cart_of(key), {}, node::ValueKind::kCausal};
   const bool is_weak = client != kNoClient && key >= kFirstWeakKey && random_.coin();
   if (is_weak) request.level.kind = node::Level::kOne;
   const auto hear = [this, key, client,

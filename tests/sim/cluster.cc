@@ -60,7 +60,7 @@ node::Request put_request(std::string key, std::string value,
 }
 
 node::Request get_request(std::string key) {
-  node::GetRequest request;
+  node::RecordRequest request;
   request.key = std::move(key);
   return request;
 }

@@ -46,7 +46,7 @@ std::string describe_round(node::RoundId round) {
 
 std::string describe(const pb::Envelope& message) {
   constexpr std::array kVerbs{"read",        "ask",   "renew",  "release", "notice", "check",
-                              "is replaced", "store", "intend", "settle",  "weak",   "repair"};
+                              "is replaced", "store", "intend", "rewrite", "weak",   "repair"};
   constexpr std::array kStatuses{"ok",    "refused",   "must read", "held",
                                  "later", "disk full", "waits",     "failed"};
   if (!message.has_batch() && !message.has_batch_reply()) return message.ShortDebugString();
@@ -80,10 +80,10 @@ std::string describe(const node::Request& request) {
     for (const std::string& value : put->values) words += " " + value;
     return words + (put->values.empty() ? " (deletes)" : "");
   }
-  if (const auto* atomic = std::get_if<node::AtomicRequest>(&request))
-    return node::printable(atomic->key, 40) + ": " +
-           atomic->command.ShortDebugString().substr(0, 200);
-  const auto* get = std::get_if<node::GetRequest>(&request);
+  if (const auto* single = std::get_if<node::StepsRequest>(&request))
+    return node::printable(single->key, 40) + ": " +
+           single->command.ShortDebugString().substr(0, 200);
+  const auto* get = std::get_if<node::RecordRequest>(&request);
   return get != nullptr ? "GET " + get->key : "something";
 }
 
@@ -94,7 +94,7 @@ std::string describe(const node::Reply& reply) {
                                              "PLANCHANGED", "BUSY",        "LOADING"};
     return std::string(kNames[error->code]) + " " + error->message;
   }
-  if (const auto* got = std::get_if<node::GetReply>(&reply)) {
+  if (const auto* got = std::get_if<node::RecordReply>(&reply)) {
     return got->found ? "'" + std::string(got->value().substr(0, 40)) + "'" : "absent";
   }
   if (const auto* causal = std::get_if<node::CausalReply>(&reply)) {
@@ -102,7 +102,7 @@ std::string describe(const node::Reply& reply) {
     for (const std::string& value : causal->values) text += value + " ";
     return text;
   }
-  if (const auto* done = std::get_if<node::AtomicReply>(&reply))
+  if (const auto* done = std::get_if<node::StepsReply>(&reply))
     return done->outcome.ShortDebugString().substr(0, 200);
   if (const auto* text = std::get_if<node::TextReply>(&reply)) return text->text;
   return node::is_final(reply) ? "OK" : "to be sent again";

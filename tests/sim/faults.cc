@@ -155,8 +155,8 @@ void Faults::set_trap(size_t i) {
 
 void Faults::crash_in_commit() {
   using enum node::Verb;
-  constexpr std::array kSteps{kAsk,    kIntend, kIntend, kNotice,
-                              kNotice, kCheck,  kSettle, kIsReplaced};
+  constexpr std::array kSteps{kAsk,    kIntend, kIntend,  kNotice,
+                              kNotice, kCheck,  kRewrite, kIsReplaced};
   const size_t i = random_.below(cluster_.size());
   if (!cluster_.node(i).running()) return;
   cluster_.node(i).set_trap(kSteps[random_.below(kSteps.size())], [this, i, round = round_] {

@@ -14,9 +14,9 @@ std::string flushed_name(size_t key) {
 }
 
 // The key goes behind the name of the command.
-pb::AtomicCommand command_on(size_t key, Words words) {
+pb::StepList command_on(size_t key, Words words) {
   words.insert(words.begin() + 1, flushed_name(key));
-  pb::AtomicCommand command;
+  pb::StepList command;
   *command.add_steps() = call_step(words);
   return command;
 }
@@ -61,10 +61,10 @@ void FlushWorkload::act(size_t i) {
 void FlushWorkload::call(size_t i, const std::vector<size_t>& keys, const Words& words,
                          bool thinks) {
   std::vector<Use> uses;
-  std::vector<pb::AtomicStep> steps;
+  std::vector<pb::Step> steps;
   Words names;
   for (const size_t key : keys) {
-    const pb::AtomicCommand command = command_on(key, words);
+    const pb::StepList command = command_on(key, words);
     uses.push_back({key, histories_[key].begin(cluster_.now(), command)});
     steps.emplace_back(command.steps(0)).set_database(kFlushedDatabase);
     names.push_back(storage::stored_key(kFlushedDatabase, flushed_name(key)));
@@ -72,9 +72,9 @@ void FlushWorkload::call(size_t i, const std::vector<size_t>& keys, const Words&
   ++running_;
   cluster_.submit(i, request_on(names, steps), [this, uses, thinks](const node::Reply* reply) {
     if (has_happened(reply, uses)) {
-      const auto& done = std::get<node::AtomicReply>(*reply).outcome.steps();
+      const auto& done = std::get<node::StepsReply>(*reply).outcome.steps();
       for (int step = 0; const Use& use : uses) {
-        pb::AtomicOutcome outcome;
+        pb::StepListOutcome outcome;
         *outcome.add_steps() = done[step++];
         histories_[use.key].end(use.id, cluster_.now(), &outcome);
       }

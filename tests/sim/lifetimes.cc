@@ -21,7 +21,7 @@ int64_t Lifetimes::slack_ms(Cluster& cluster) {
   return kSlackMs + 2 * worst;
 }
 
-std::string Lifetimes::check(Instant began, const node::GetReply& reply) {
+std::string Lifetimes::check(Instant began, const node::RecordReply& reply) {
   const auto record = storage::RecordView::parse(reply.record);
   if (!record || record->expires_at() == 0) return {};
   const int64_t slack = slack_ms(cluster_);

@@ -29,7 +29,7 @@ class Lifetimes {
   // How much too early or too late a value may be found to expire.
   static int64_t slack_ms(Cluster& cluster);
   // A get that began then has ended with this. Returns what is wrong, or nothing.
-  std::string check(Instant began, const node::GetReply& reply);
+  std::string check(Instant began, const node::RecordReply& reply);
 
  private:
   struct Put {

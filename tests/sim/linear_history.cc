@@ -20,13 +20,13 @@ std::string quote(const std::string& text) {
   return (cut > 0 ? "'..." : "'") + node::printable(text.substr(cut), kTextMax) + "'";
 }
 
-std::string to_string(const node::AtomicState& state) {
+std::string to_string(const node::KeyState& state) {
   if (!state.value) return "absent";
   return quote(*state.value) +
          (state.expires_at_ms == 0 ? "" : " until " + std::to_string(state.expires_at_ms));
 }
 
-std::string to_string(const pb::AtomicStep& step) {
+std::string to_string(const pb::Step& step) {
   const node::UnpackedWords unpacked(step.value());
   const node::Arguments words = unpacked.arguments();
   std::string text = step.has_script() ? "EVAL " + quote(step.script()) : "";
@@ -61,26 +61,26 @@ std::string to_string(const LinearHistory::Operation& operation) {
                      join(operation.command.steps(), ", ");
   if (!operation.is_answered()) return text + " -> unknown";
   if (!operation.outcome) return text + " -> done";
-  pb::AtomicOutcome outcome;
+  pb::StepListOutcome outcome;
   static_cast<void>(outcome.ParseFromString(*operation.outcome));
   return text + " -> " + join(outcome.steps(), ", ");
 }
 
 }  // namespace
 
-LinearHistory::Id LinearHistory::begin(Instant now, pb::AtomicCommand command) {
+LinearHistory::Id LinearHistory::begin(Instant now, pb::StepList command) {
   operations_.push_back({.command = std::move(command), .called_at = now, .call = ++events_});
   return operations_.size() - 1;
 }
 
-void LinearHistory::end(Id id, Instant now, const pb::AtomicOutcome* outcome) {
+void LinearHistory::end(Id id, Instant now, const pb::StepListOutcome* outcome) {
   Operation& operation = operations_[id];
   operation.answered_at = now;
   operation.answer = ++events_;
   if (outcome != nullptr) operation.outcome = comparable(*outcome);
 }
 
-std::string LinearHistory::comparable(pb::AtomicOutcome outcome) {
+std::string LinearHistory::comparable(pb::StepListOutcome outcome) {
   outcome.clear_supplies();  // the daemon keeps them
   return outcome.SerializeAsString();
 }
@@ -94,7 +94,7 @@ LinearHistory::Finding LinearHistory::check(int64_t expiry_slack_ms) const {
 }
 
 std::string LinearHistory::explain(const Operation& wrong,
-                                   const std::vector<node::AtomicState>& states) const {
+                                   const std::vector<node::KeyState>& states) const {
   std::string text = to_string(wrong) + "; but the key was " + join(states, " or ") + ", after";
   // The last answers before, and what ran at the same time.
   std::vector<const Operation*> before;

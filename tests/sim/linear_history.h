@@ -18,7 +18,7 @@ class LinearHistory {
   using Id = size_t;
 
   struct Operation {
-    pb::AtomicCommand command;
+    pb::StepList command;
     Instant called_at;
     uint64_t call;  // the order of calls and answers
     Instant answered_at{};
@@ -32,9 +32,9 @@ class LinearHistory {
   // A command that is never ended may take effect at any time after its call, or never.
   // REQUIRES: calls and answers come in the order in which they happen; expiries are absolute times
   // by a WallClock without error.
-  Id begin(Instant now, pb::AtomicCommand command);
+  Id begin(Instant now, pb::StepList command);
   // It took effect, with this outcome if that is known.
-  void end(Id id, Instant now, const pb::AtomicOutcome* outcome);
+  void end(Id id, Instant now, const pb::StepListOutcome* outcome);
   // It was refused in words that say it never takes effect.
   void refuse(Id id) { operations_[id].is_refused = true; }
 
@@ -49,11 +49,11 @@ class LinearHistory {
   Finding check(int64_t expiry_slack_ms) const;
 
   // Encoded, as far as a client sees it.
-  static std::string comparable(pb::AtomicOutcome outcome);
+  static std::string comparable(pb::StepListOutcome outcome);
 
  private:
   // `wrong` cannot have had its outcome, since the key was in one of `states`.
-  std::string explain(const Operation& wrong, const std::vector<node::AtomicState>& states) const;
+  std::string explain(const Operation& wrong, const std::vector<node::KeyState>& states) const;
 
   std::vector<Operation> operations_;
   uint64_t events_ = 0;

@@ -120,8 +120,8 @@ bool LinearSearch::follow(const Configuration& from, size_t slot, bool is_over) 
   if (operation == nullptr || (from.done & bit) != 0 || (after & ~from.done) != 0) return false;
   const uint64_t end = from.state.expires_at_ms;
   if (is_over ? !may_be_over(*operation, end) : !may_be_alive(*operation, end)) return false;
-  node::AtomicState state = is_over ? node::AtomicState() : from.state;
-  pb::AtomicOutcome outcome = apply_to(state, operation->command);
+  node::KeyState state = is_over ? node::KeyState() : from.state;
+  pb::StepListOutcome outcome = apply_to(state, operation->command);
   if (operation->outcome && LinearHistory::comparable(std::move(outcome)) != *operation->outcome)
     return false;
   open_.push_back({from.answer, std::move(state), from.done | bit});
@@ -139,11 +139,11 @@ bool LinearSearch::may_be_alive(const Operation& operation, uint64_t expires_at_
   return expires_at_ms == 0 || WallClock().ms(operation.called_at) < latest;
 }
 
-std::vector<node::AtomicState> LinearSearch::states() const {
-  std::vector<node::AtomicState> states;
+std::vector<node::KeyState> LinearSearch::states() const {
+  std::vector<node::KeyState> states;
   for (const auto& [key, optional] : tried_) {
     const auto& [answer, value, expires_at_ms, type, done] = key;
-    const node::AtomicState state{value, expires_at_ms, type};
+    const node::KeyState state{value, expires_at_ms, type};
     if (answer == furthest_ && std::ranges::find(states, state) == states.end()) {
       states.push_back(state);
     }

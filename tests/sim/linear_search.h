@@ -28,7 +28,7 @@ class LinearSearch {
   // After kNone: the first answer that no order explains, and the states before it in those that
   // explain all others.
   const Operation& wrong() const { return *answers_[furthest_].operation; }
-  std::vector<node::AtomicState> states() const;
+  std::vector<node::KeyState> states() const;
 
  private:
   using Slots = uint64_t;  // a bit for each command that runs at one time
@@ -53,7 +53,7 @@ class LinearSearch {
   // that run.
   struct Configuration {
     size_t answer = 0;
-    node::AtomicState state{};
+    node::KeyState state{};
     Slots done = 0;
   };
 

@@ -59,7 +59,7 @@ void QueueWorkload::work() {
 
 void QueueWorkload::push(size_t i, const std::string& queue, size_t jobs) {
   Words names;
-  std::vector<pb::AtomicStep> steps;
+  std::vector<pb::Step> steps;
   if (is_stream_queue(queue))
     steps.push_back(call_step({"XGROUP", "CREATE", queue, "workers", "0", "MKSTREAM"}));
   for (size_t job = 0; job < jobs; ++job) {
@@ -70,7 +70,7 @@ void QueueWorkload::push(size_t i, const std::string& queue, size_t jobs) {
   ++running_;
   cluster_.submit(i, request_on({queue}, steps), [this, names](const node::Reply* reply) {
     --running_;
-    if (std::get_if<node::AtomicReply>(reply) != nullptr)
+    if (std::get_if<node::StepsReply>(reply) != nullptr)
       accepted_.insert(names.begin(), names.end());
   });
 }
@@ -98,7 +98,7 @@ void QueueWorkload::on_popped(const node::Reply* reply) {
   const auto* const error = std::get_if<node::ErrorReply>(reply);
   if (reply == nullptr || (error != nullptr && error->code == node::ErrorReply::kTimeout))
     ++unknown_pops_;
-  const auto* const done = std::get_if<node::AtomicReply>(reply);
+  const auto* const done = std::get_if<node::StepsReply>(reply);
   if (done == nullptr || done->outcome.steps(0).error().starts_with("NOGROUP")) return;
   const Words words = words_in(done->outcome.steps(0).value());
   if (words.empty() || !words.back().starts_with("job"))

@@ -57,7 +57,7 @@ ClusterOptions cluster_options(uint64_t seed, const SimulationOptions& options) 
   cluster.copy_block_bytes = kCopyBlocks[random.below(kCopyBlocks.size())];
   // Deleted records are purged again and again while clients work.
   cluster.repair = {.pass_interval = milliseconds(random.range(200, 5000)),
-                    .settle_time = milliseconds(random.range(100, 2000)),
+                    .pass_delay = milliseconds(random.range(100, 2000)),
                     .purge_age = milliseconds(random.range(0, 2000))};
   // In half of the runs purges do not wait for kept writes, which then come too late.
   cluster.repair.purge_hold = milliseconds(Random(seed).fork("hold").coin() ? 0 : 5000);

@@ -270,7 +270,7 @@ void SimNode::tell_seed_moved(const Address& former, const Address& present) {
 void SimNode::command(node::RequestId id, node::Request request) {
   assert(takes_commands());
   ++unanswered_;
-  if (auto* const get = std::get_if<node::GetRequest>(&request); get && get->bytes_max == 0) {
+  if (auto* const get = std::get_if<node::RecordRequest>(&request); get && get->bytes_max == 0) {
     get->bytes_max = config_.summary_bytes_min;
     small_reads_.emplace(id, *get);
   }
@@ -356,7 +356,7 @@ void SimNode::check_clock(const pb::Envelope& message) {
   if (message.hlc() < clock_floor_ && node_->metrics().ready) {
     world_.host.on_violation(index_, "the clock fell below a time it had minted");
   }
-  if (const uint64_t floor = message.page_reply().expiry_floor(); floor != 0) {
+  if (const uint64_t floor = message.range_reply().expiry_floor(); floor != 0) {
     if (floor < expiry_floor_) {
       world_.host.on_violation(index_, "the floor of the expiry clock fell");
     }
@@ -433,18 +433,18 @@ void SimNode::answer(node::RequestId id, node::Reply reply) {
   auto read = small_reads_.extract(id);
   if (const auto* const large = std::get_if<node::LargeReply>(&reply); large && read) {
     read.mapped().bytes_max = std::max(large->bytes, 2 * read.mapped().bytes_max);
-    const node::GetRequest& again = small_reads_.insert(std::move(read)).position->second;
+    const node::RecordRequest& again = small_reads_.insert(std::move(read)).position->second;
     if (!large->is_paged) return ask_again(id, again);
     return ask_again(id, resp::steps_for_get(again, node::Protocol::kResp2, true));
   }
-  if (const auto* const steps = std::get_if<node::AtomicReply>(&reply); steps && read) {
+  if (const auto* const steps = std::get_if<node::StepsReply>(&reply); steps && read) {
     const std::string& bulk = steps->outcome.steps(0).value();
     if (!bulk.starts_with('$') || bulk.starts_with("$-1"))  // it is no string any more
       return ask_again(id, small_reads_.insert(std::move(read)).position->second);
     const int64_t expiry_ms = std::stoll(steps->outcome.steps(1).value().substr(1));
-    reply = node::GetReply{.found = true,
-                           .record = words_in(bulk).front(),
-                           .expires_at_ms = std::max<int64_t>(expiry_ms, 0)};
+    reply = node::RecordReply{.found = true,
+                              .record = words_in(bulk).front(),
+                              .expires_at_ms = std::max<int64_t>(expiry_ms, 0)};
   }
   unanswered_ -= !std::holds_alternative<node::MessageReply>(reply);
   world_.host.on_answer(index_, id, std::move(reply));

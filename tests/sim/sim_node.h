@@ -213,8 +213,8 @@ class SimNode : public node::Env, public NetworkEndpoint {
   size_t unanswered_ = 0;  // requests of this life
 
   // Reads that were first asked for as small ones, as a session does. A string in pages is then
-  // read by steps, and its GetReply has no version.
-  std::map<node::RequestId, node::GetRequest> small_reads_;
+  // read by steps, and its RecordReply has no version.
+  std::map<node::RequestId, node::RecordRequest> small_reads_;
 
   bool deaf_ = false;
   Sieve keeps_;

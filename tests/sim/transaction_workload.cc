@@ -16,8 +16,8 @@ constexpr const char* kTransferScript =
     "if tonumber(redis.call('GET', KEYS[1]) or 0) < -50 then return 0 end "
     "redis.call('DECRBY', KEYS[1], ARGV[1]) return redis.call('INCRBY', KEYS[2], ARGV[1])";
 
-const pb::AtomicOutcome& outcome_in(const node::Reply& reply) {
-  return std::get<node::AtomicReply>(reply).outcome;
+const pb::StepListOutcome& outcome_in(const node::Reply& reply) {
+  return std::get<node::StepsReply>(reply).outcome;
 }
 
 std::string list_named(uint64_t number) {
@@ -72,10 +72,10 @@ void TransactionWorkload::transfer(size_t i) {
   const size_t first = random_.below(kAccounts);
   Words keys{accounts()[first], accounts()[(first + 1 + random_.below(kAccounts - 1)) % kAccounts]};
   const std::string amount = std::to_string(random_.range(1, 20));
-  std::vector<pb::AtomicStep> steps =
-      random_.coin() ? std::vector{script_step(kTransferScript, keys, {amount})}
-                     : std::vector{call_step({"DECRBY", keys[0], amount}),
-                                   call_step({"INCRBY", keys[1], amount})};
+  std::vector<pb::Step> steps = random_.coin()
+                                    ? std::vector{script_step(kTransferScript, keys, {amount})}
+                                    : std::vector{call_step({"DECRBY", keys[0], amount}),
+                                                  call_step({"INCRBY", keys[1], amount})};
   const bool is_counted = random_.coin();
   if (is_counted) steps.push_back(call_step({"INCR", keys.emplace_back(kTransfers)}));
   send(i, request_on(keys, steps), [this, is_counted](const node::Reply* reply, bool) {
@@ -130,20 +130,20 @@ std::string TransactionWorkload::some_list() {
   return list_named(appends_ / kAppendsPerList + random_.below(kListsAtOnce));
 }
 
-pb::AtomicStep TransactionWorkload::list_step(const AppendHistory::Step& step, Words& keys) {
+pb::Step TransactionWorkload::list_step(const AppendHistory::Step& step, Words& keys) {
   const Words words = step.words();
   if (random_.chance(850'000)) {
     keys.push_back(step.key);
     return call_step(words);
   }
-  pb::AtomicStep script = script_step(kCallScript, {}, words);
+  pb::Step script = script_step(kCallScript, {}, words);
   script.set_is_read_only(step.appended.empty() && random_.coin());
   return script;
 }
 
 // The list stays as it is, in other pages.
 void TransactionWorkload::add_detour(const std::string& key, Words& keys,
-                                     std::vector<pb::AtomicStep>& steps) {
+                                     std::vector<pb::Step>& steps) {
   const std::string spare = "spare" + std::to_string(random_.below(2));
   keys.insert(keys.end(), {key, spare});
   steps.push_back(call_step({random_.coin() ? "RENAME" : "COPY", key, spare}));
@@ -152,7 +152,7 @@ void TransactionWorkload::add_detour(const std::string& key, Words& keys,
 
 void TransactionWorkload::append_and_read(size_t i) {
   std::vector<AppendHistory::Step> asked;
-  std::vector<pb::AtomicStep> steps;
+  std::vector<pb::Step> steps;
   Words keys;
   for (uint64_t count = 1 + random_.below(4); count > 0; --count) {
     asked.push_back({some_list(), random_.chance(600'000) ? std::to_string(++appends_) : ""});
@@ -200,7 +200,7 @@ void TransactionWorkload::use_lease(size_t i) {
   }
   send(i, get_request(lease.key), [this, &lease, before = lease](const node::Reply* reply, bool) {
     if (reply == nullptr) return;
-    const bool is_found = std::get<node::GetReply>(*reply).found;
+    const bool is_found = std::get<node::RecordReply>(*reply).found;
     if (is_found && before.was_missed) fail(lease.key + " has expired, and is back");
     lease.was_missed |= !is_found && before.is_written;
   });

@@ -77,8 +77,8 @@ class TransactionWorkload {
   void audit_backup();
   std::string some_list();
   // A command, whose key it adds, or a script that does not declare it.
-  pb::AtomicStep list_step(const AppendHistory::Step& step, Words& keys);
-  void add_detour(const std::string& key, Words& keys, std::vector<pb::AtomicStep>& steps);
+  pb::Step list_step(const AppendHistory::Step& step, Words& keys);
+  void add_detour(const std::string& key, Words& keys, std::vector<pb::Step>& steps);
   Words list_in(const node::Reply& reply, size_t step);
   void append_and_read(size_t i);
   void read_list(size_t i, const std::string& key);

@@ -161,9 +161,9 @@ void Workload::hear(History::OperationId id, Instant asked_at, const node::Reply
   } else if (const auto* put = std::get_if<node::PutReply>(reply)) {
     ++(history_.is_delete(id) ? figures_.deletes : figures_.puts);
     history_.acknowledge(id, put->version);
-  } else if (std::holds_alternative<node::AtomicReply>(*reply)) {
+  } else if (std::holds_alternative<node::StepsReply>(*reply)) {
     ++figures_.expires;
-  } else if (const auto* got = std::get_if<node::GetReply>(reply)) {
+  } else if (const auto* got = std::get_if<node::RecordReply>(reply)) {
     hear_get(id, asked_at, *got);
   } else if (const auto* error = std::get_if<node::ErrorReply>(reply)) {
     hear_error(id, *error);
@@ -172,7 +172,7 @@ void Workload::hear(History::OperationId id, Instant asked_at, const node::Reply
   }
 }
 
-void Workload::hear_get(History::OperationId id, Instant asked_at, const node::GetReply& reply) {
+void Workload::hear_get(History::OperationId id, Instant asked_at, const node::RecordReply& reply) {
   const auto record = storage::RecordView::parse(reply.record);
   if (!record) {
     return cluster_.verdict().fail(Outcome::kWrong, "a get was answered with a broken record");

@@ -80,7 +80,7 @@ class Workload {
   node::RequestId ask(size_t i, node::Request request, History::OperationId id, size_t client);
   void maybe_abandon(node::RequestId request, size_t client);
   void hear(History::OperationId id, Instant asked_at, const node::Reply* reply);
-  void hear_get(History::OperationId id, Instant asked_at, const node::GetReply& reply);
+  void hear_get(History::OperationId id, Instant asked_at, const node::RecordReply& reply);
   void hear_error(History::OperationId id, const node::ErrorReply& reply);
 
   static constexpr int kReadsAtEnd = 6;

@@ -43,7 +43,7 @@ std::string lines_for(const std::map<std::string, std::string>& map) {
   for (const auto& [key, value] : map) elements.push_back({key, value});
   std::string root = tree::fresh_root(elements, TreeLimits::tiny());
   PageStore pages;
-  pages.settle("s", root);
+  pages.run_checkpoints("s", root);
   Lines lines;
   const Status status = walk_stream("s", root, pages, lines);
   return status.ok() ? lines.text : status.message();

@@ -92,8 +92,8 @@ TEST_CASE("sweep: flushed records stay hidden over a restart, and a compaction d
   store(*executor, "k", 100'000, before);
   for (const std::string& prefix : {other, own}) store(*executor, prefix, 1, before);
   const auto listed = [&](Database database) {
-    const ReadPage page{kPartition, 0, 1000, 1 << 20, {}, 0, database};
-    const PageKeys keys = ask<ReadPageResult>(*executor, page).keys;
+    const ReadRange range{kPartition, 0, 1000, 1 << 20, {}, 0, database};
+    const RangeKeys keys = ask<ReadRangeResult>(*executor, range).keys;
     size_t count = 0;
     for ([[maybe_unused]] const auto& key : keys) ++count;
     return count;

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "daemon/node/base/proto/atomic.pb.h"
+#include "daemon/node/base/proto/steps.pb.h"
 #include "storage/records/causal.h"
 #include "storage/types/collection.h"
 #include "storage/types/field_lifetimes.h"

@@ -183,14 +183,14 @@ class Follower {
         if (Outcome copied = copy_known(source, master); !copied) return copied;
       }
       if (is_last_round) return fatal(conclude(source, unknown));
-      has_unsettled_key_ = false;
+      has_changing_key_ = false;
       is_stopping_ = signals.comes_within(is_idle ? kIdleWait : std::chrono::milliseconds());
     }
   }
 
   Outcome conclude(Keyspace& source, const std::string& unknown_command) {
     is_done_ = true;
-    if (has_unsettled_key_)
+    if (has_changing_key_)
       return std::unexpected(std::string("a large key was still being written") + kStartAgain);
     if (unknown_command.empty()) return {};
     print_notice("the source still runs " + unknown_command + "; comparing all keys");
@@ -254,7 +254,7 @@ class Follower {
   Outcome copy(Master& master, KeyPiece piece) {
     if (piece.flaw == kKeepsChanging) {
       master.feed.add(piece.key);  // tracking does not, if only its groups change
-      has_unsettled_key_ = true;
+      has_changing_key_ = true;
       return {};
     }
     if (piece.flaw.starts_with("MOVED") || piece.flaw.starts_with("ASK")) {
@@ -326,7 +326,7 @@ class Follower {
   int failures_ = 0;                 // since all keys were last copied
   std::set<std::string> announced_;  // unknown commands
   bool has_copied_for_unknown_ = false;
-  bool has_unsettled_key_ = false;
+  bool has_changing_key_ = false;
   bool is_stopping_ = false;
   bool is_done_ = false;
   bool is_fatal_ = false;

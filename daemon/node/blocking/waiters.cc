@@ -33,10 +33,10 @@ bool is_null_reply(std::string_view resp) {
 
 Request try_of(const TransactionRequest& attempt) {
   if (attempt.keys.size() > 1) return attempt;
-  return AtomicRequest{.key = attempt.keys.front().name,
-                       .command = attempt.command,
-                       .level = attempt.level,
-                       .withdrawal = attempt.withdrawal};
+  return StepsRequest{.key = attempt.keys.front().name,
+                      .command = attempt.command,
+                      .level = attempt.level,
+                      .withdrawal = attempt.withdrawal};
 }
 
 }  // namespace
@@ -145,7 +145,7 @@ void Waiters::on_tried(Tick number, Reply& reply) {
   runtime_.inner.cancel(std::exchange(waiter.aside, 0));
   if (const auto* const large = std::get_if<LargeReply>(&reply))
     return hand_back(number, large->bytes);
-  const auto* const done = std::get_if<AtomicReply>(&reply);
+  const auto* const done = std::get_if<StepsReply>(&reply);
   if (done != nullptr && is_null_reply(done->outcome.steps(0).value()))
     return on_fruitless(number, waiter, &done->outcome);
   // It may have left the element for which it was woken.
@@ -165,7 +165,7 @@ void Waiters::on_tried(Tick number, Reply& reply) {
 }
 
 // `empty` is null if the keys could not be read.
-void Waiters::on_fruitless(Tick number, Waiter& waiter, const pb::AtomicOutcome* empty) {
+void Waiters::on_fruitless(Tick number, Waiter& waiter, const pb::StepListOutcome* empty) {
   const bool is_recalled = waiter.request.attempt.withdrawal.is_made() && !waiter.release;
   bool is_outdated = false;
   if (empty != nullptr) {
@@ -352,14 +352,14 @@ void Waiters::poll_due() {
 void Waiters::poll(const std::string& key, Watch& watch) {
   watch.is_polling = watch.is_unread = true;
   runtime_.inner.ask(
-      GetRequest{key, {}, ValueKind::kAny, kSmallBytesMax}, {}, [this, key](Reply& reply) {
+      RecordRequest{key, {}, ValueKind::kAny, kSmallBytesMax}, {}, [this, key](Reply& reply) {
         const auto at = watches_.find(key);
         if (at == watches_.end()) return;
         Watch& polled = at->second;
         polled.is_polling = false;
         if (std::holds_alternative<ErrorReply>(reply)) return;
         polled.is_unread = false;
-        const auto* const read = std::get_if<GetReply>(&reply);  // else it is large
+        const auto* const read = std::get_if<RecordReply>(&reply);  // else it is large
         if (read == nullptr || std::exchange(polled.polled, read->version) != read->version)
           wake(at, 1);
       });

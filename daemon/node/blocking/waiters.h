@@ -92,7 +92,7 @@ class Waiters final : public Part {
   void stand_aside(Tick number, Waiter& waiter);
   void begin_try(Tick number, Waiter& waiter);
   void on_tried(Tick number, Reply& reply);
-  void on_fruitless(Tick number, Waiter& waiter, const pb::AtomicOutcome* empty);
+  void on_fruitless(Tick number, Waiter& waiter, const pb::StepListOutcome* empty);
   void recall_those_behind(Tick number, const Waiter& waiter);
   void on_timeout(Tick number);
   // Then a waiter whose keys cannot be had is refused, so that its client looks for another daemon.

@@ -53,7 +53,7 @@ Task<> Batch::go() {
 
 void Batch::set_terms() {
   const Command& first = commands.front();
-  const auto* const steps = first.as<AtomicRequest>();
+  const auto* const steps = first.as<StepsRequest>();
   rounds_.terms = {.ballot = mode == Mode::kRead   ? Ballot::kNone
                              : mode == Mode::kWeak ? Ballot::kWeak
                                                    : Ballot::kPromised,
@@ -86,7 +86,8 @@ void Batch::set_terms() {
                                           ? Wanted::kHead
                                           : Wanted::kWhole);
     row.may_retry |= !command.is_blind();
-    if (const auto* const get = command.as<GetRequest>(); get != nullptr && mode == Mode::kRead) {
+    if (const auto* const get = command.as<RecordRequest>();
+        get != nullptr && mode == Mode::kRead) {
       row.payer = get->bytes_max != 0 ? Row::Payer::kClient : Row::Payer::kNobody;
       row.room = get->bytes_max;
     }
@@ -331,7 +332,7 @@ Task<> Batch::store() {
                   {.time = key.alive_until,
                    .verb = mode == Mode::kWeak                   ? Verb::kWeak
                            : key.has_effect && !key.only_expires ? Verb::kStore
-                                                                 : Verb::kSettle,
+                                                                 : Verb::kRewrite,
                    .passes_flush = mode == Mode::kWrite && !commands.back().has_joined},
                   std::move(key.record));
   };

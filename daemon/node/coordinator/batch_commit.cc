@@ -35,7 +35,7 @@ void Batch::intend(Row& row) {
       !key.proofs.empty() && row.ballot.hlc / kLagMax != key.base.view().version.hlc / kLagMax;
   key.base = {};
   if (key.record.empty()) return;
-  RequestHead head{.time = key.alive_until, .verb = Verb::kSettle};
+  RequestHead head{.time = key.alive_until, .verb = Verb::kRewrite};
   if (key.is_intent) {
     head.verb = Verb::kIntend;
     head.lease_ms = lease_ms_of(rounds_.terms.lease);
@@ -165,7 +165,7 @@ Task<bool> Batch::decide(bool commits, const std::string& keys) {
     if (!commits) return propose(row);
     std::string record = storage::encode({.version = rows_.front().ballot, .value = keys});
     if (!has_noticed_) return rounds.store(row, {.verb = Verb::kStore}, std::move(record));
-    rounds.store_at_majority(row, {.verb = Verb::kSettle}, std::move(record));
+    rounds.store_at_majority(row, {.verb = Verb::kRewrite}, std::move(record));
   };
   ErrorReply error = undecided_error();
   co_await rounds.each(begin, [&](Row& row, News news) {
@@ -216,7 +216,7 @@ Task<bool> Batch::resolve() {
       storage::RecordView record =
           storage::resolved(row.key, *storage::RecordView::parse(row.record), decision, unused);
       record.version = row.ballot;
-      rounds_.store(row, {.verb = Verb::kSettle}, storage::encode_with_proofs(record, key.proofs));
+      rounds_.store(row, {.verb = Verb::kRewrite}, storage::encode_with_proofs(record, key.proofs));
     } else {
       rounds_.release(row);
     }
@@ -264,7 +264,7 @@ Task<> Batch::delete_decision() {
   Rounds rounds(context_);
   rounds.rows.emplace_back(context_.links, run_.decision);
   const auto begin = [&](Row& row) {
-    rounds.store(row, {.verb = Verb::kSettle},
+    rounds.store(row, {.verb = Verb::kRewrite},
                  storage::encode({.version = rows_.front().ballot, .tombstone = true}));
   };
   co_await rounds.each(begin, [&](Row& row, News news) {

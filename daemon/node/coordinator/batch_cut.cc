@@ -14,14 +14,14 @@ constexpr Duration kCommitTimeMin = std::chrono::milliseconds(200);
 constexpr uint32_t kExtendedTriesMax = 3;
 
 Command as_transaction(Command& command) {
-  auto& atomic = std::get<AtomicRequest>(command.request);
+  auto& single = std::get<StepsRequest>(command.request);
   auto request = std::make_shared<TransactionRequest>();
-  request->level = atomic.level;
-  request->withdrawal = atomic.withdrawal;
-  request->command.mutable_steps()->Swap(atomic.command.mutable_steps());
-  request->command.set_returned_bytes_max(atomic.command.returned_bytes_max());
-  request->command.set_lists_used_keys(atomic.command.lists_used_keys());
-  request->keys.push_back({std::move(atomic.key), true, std::move(atomic.command)});
+  request->level = single.level;
+  request->withdrawal = single.withdrawal;
+  request->command.mutable_steps()->Swap(single.command.mutable_steps());
+  request->command.set_returned_bytes_max(single.command.returned_bytes_max());
+  request->command.set_lists_used_keys(single.command.lists_used_keys());
+  request->keys.push_back({std::move(single.key), true, std::move(single.command)});
   return {command.id, command.deadline, SharedTransaction{std::move(request)}};
 }
 
@@ -53,7 +53,7 @@ void Batch::fail(Command& command, const ErrorReply& error) {
   const auto* const causal = command.as<CausalPutRequest>();
   const bool has_sent = !past.sent.empty() || (causal != nullptr && !causal->sent.empty()) ||
                         (stage_ == Stage::kStoring && run_.keys[command.row].has_effect);
-  const bool may_have_happened = has_sent && command.as<GetRequest>() == nullptr;
+  const bool may_have_happened = has_sent && command.as<RecordRequest>() == nullptr;
   answer(command, {may_have_happened && error.code != ErrorReply::kDiskFull
                        ? ErrorReply{ErrorReply::kTimeout, "outcome unknown: " + error.message}
                        : error});
@@ -295,7 +295,7 @@ void Batch::look_at_late_keys() {
 ErrorReply Batch::overdue_error(const Command& command) const {
   if (stage_ == Stage::kDeciding) return undecided_error();
   if (stage_ == Stage::kResolving) return unresolved_error();
-  const bool is_read = command.as<GetRequest>() != nullptr;
+  const bool is_read = command.as<RecordRequest>() != nullptr;
   const auto open = !is_transaction_ && !rows_.empty() && rows_[command.row].is_open()
                         ? rows_.begin() + command.row
                         : std::ranges::find_if(rows_, &Row::is_open);
@@ -336,7 +336,7 @@ Instant Batch::deadline_of(const Command& command) const {
 
 // Not its deadline: a write that begins at the last moment ends with an unknown outcome.
 Instant Batch::last_begin_of(const Command& command) const {
-  if (command.as<GetRequest>() != nullptr) return command.deadline;
+  if (command.as<RecordRequest>() != nullptr) return command.deadline;
   return command.deadline - request_timeout(*context_.cluster.view) / 5;
 }
 

@@ -70,9 +70,10 @@ void Batch::judge_read(Row& row) {
   KeyRun& key = key_of(row);
   key.knows_time |= is_weak && row.payer != Row::Payer::kRow;
   std::optional<Copy> before;  // an intent
-  bool needs_value = row.wanted == storage::Wanted::kWhole &&
-                     (row.payer != Row::Payer::kClient ||
-                      held->bytes <= commands[rounds_.index_of(row)].as<GetRequest>()->bytes_max);
+  bool needs_value =
+      row.wanted == storage::Wanted::kWhole &&
+      (row.payer != Row::Payer::kClient ||
+       held->bytes <= commands[rounds_.index_of(row)].as<RecordRequest>()->bytes_max);
   if (!storage::is_bare_value(held->record)) {
     if (const storage::RecordView locked = held->view(); !locked.lock.empty()) {
       const bool changes = !storage::changes_nothing(locked);

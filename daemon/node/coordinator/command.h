@@ -43,7 +43,7 @@ struct SharedTransaction {
 };
 
 struct Command {
-  // A GetRequest that is a write which changes nothing, and so ends a lock with its proofs.
+  // A RecordRequest that is a write which changes nothing, and so ends a lock with its proofs.
   enum class Rewrite : uint8_t {
     kNone,
     kUnlessAgreed,  // it stores unless a majority holds the record
@@ -54,8 +54,8 @@ struct Command {
 
   RequestId id = 0;
   Instant deadline{};
-  std::variant<GetRequest, PutRequest, CausalPutRequest, AtomicRequest, HealRequest, DecideRequest,
-               LookRequest, SharedTransaction>
+  std::variant<RecordRequest, PutRequest, CausalPutRequest, StepsRequest, HealRequest,
+               DecideRequest, LookRequest, SharedTransaction>
       request;
   Rewrite rewrite = Rewrite::kNone;
   Sharing sharing = Sharing::kSameKeys;
@@ -72,8 +72,8 @@ struct Command {
     return as<SharedTransaction>() != nullptr ? as<SharedTransaction>()->request.get() : nullptr;
   }
   // Null if it has none.
-  const pb::AtomicCommand* steps() const {
-    if (const auto* const atomic = as<AtomicRequest>()) return &atomic->command;
+  const pb::StepList* steps() const {
+    if (const auto* const single = as<StepsRequest>()) return &single->command;
     return transaction() != nullptr ? &transaction()->command : nullptr;
   }
   const std::string& key() const {
@@ -110,7 +110,7 @@ struct Command {
 };
 
 inline Command rewrite(std::string key, Command::Rewrite how = Command::Rewrite::kUnlessAgreed) {
-  return {.request = GetRequest{std::move(key), {}, ValueKind::kAny}, .rewrite = how};
+  return {.request = RecordRequest{std::move(key), {}, ValueKind::kAny}, .rewrite = how};
 }
 
 inline Command proposal(DecideRequest request) {

@@ -129,7 +129,7 @@ bool Coordinator::admit(Command& command) {
   }
   if (const TransactionRequest* const request = command.transaction()) {
     size_t bytes = 0;
-    for (const pb::AtomicStep& step : request->command.steps()) bytes += step.value().size();
+    for (const pb::Step& step : request->command.steps()) bytes += step.value().size();
     const size_t keys = request->keys.size();
     command.deadline +=
         4 * carrying_time(bytes) + Batch::kTimePerKey * (keys >= Rounds::kOpenMax ? keys : 0);
@@ -141,7 +141,7 @@ bool Coordinator::admit(Command& command) {
 }
 
 Mode Coordinator::mode_of(const Command& command) const {
-  if (command.as<GetRequest>() != nullptr || command.as<HealRequest>() != nullptr)
+  if (command.as<RecordRequest>() != nullptr || command.as<HealRequest>() != nullptr)
     return command.rewrite == Command::Rewrite::kNone ? Mode::kRead : Mode::kWrite;
   if (const TransactionRequest* const request = command.transaction()) {
     const auto is_watched = [](const auto& key) { return key.watch.is_watched(); };

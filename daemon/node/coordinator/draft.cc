@@ -47,8 +47,8 @@ ErrorReply too_many_pages() {
                                    " pages of large collections: name fewer elements at once"};
 }
 
-Keyspace run_steps(const pb::AtomicCommand& command, std::span<Key> keys, uint64_t past_ms,
-                   bool knows_time, Effort& effort, Run& run, AtomicReply& reply) {
+Keyspace run_steps(const pb::StepList& command, std::span<Key> keys, uint64_t past_ms,
+                   bool knows_time, Effort& effort, Run& run, StepsReply& reply) {
   Keyspace keyspace{.keys = keys,
                     .now_ms = past_ms,
                     .margin_ms = std::max(run.begin_ms.value_or(0), past_ms) - past_ms,
@@ -78,7 +78,7 @@ Keyspace run_steps(const pb::AtomicCommand& command, std::span<Key> keys, uint64
   return keyspace;
 }
 
-Outcome read_outcome(const GetRequest& request, Copy&& copy, const KeyRun& key, const Run& run) {
+Outcome read_outcome(const RecordRequest& request, Copy&& copy, const KeyRun& key, const Run& run) {
   const RecordView record = copy.view();
   const bool is_found = record.is_live(key.past_ms);
   const bool is_causal = record.has_siblings();
@@ -90,17 +90,17 @@ Outcome read_outcome(const GetRequest& request, Copy&& copy, const KeyRun& key, 
   if (is_found && request.bytes_max != 0 && copy.bytes > request.bytes_max)
     return {LargeReply{copy.bytes}};
   if (request.wanted == ValueKind::kCausal) return {causal_reply(request.key, record, key.past_ms)};
-  GetReply reply{.found = is_found,
-                 .record = {},
-                 .value_offset = is_found ? copy.record.size() - record.value.size() : 0,
-                 .expires_at_ms = static_cast<int64_t>(is_causal ? record.expires_at()
-                                                                 : storage::key_expiry_of(record)),
-                 .now_ms = static_cast<int64_t>(run.begin_ms.value_or(0)),
-                 .version = record.version,
-                 .type = is_causal ? ValueType::kCausal : record.type,
-                 .changed = KeyLog::of(record).changed,
-                 .read_at = run.clock,
-                 .flush = key.flush};
+  RecordReply reply{.found = is_found,
+                    .record = {},
+                    .value_offset = is_found ? copy.record.size() - record.value.size() : 0,
+                    .expires_at_ms = static_cast<int64_t>(
+                        is_causal ? record.expires_at() : storage::key_expiry_of(record)),
+                    .now_ms = static_cast<int64_t>(run.begin_ms.value_or(0)),
+                    .version = record.version,
+                    .type = is_causal ? ValueType::kCausal : record.type,
+                    .changed = KeyLog::of(record).changed,
+                    .read_at = run.clock,
+                    .flush = key.flush};
   reply.record = std::move(copy.record);
   return {std::move(reply)};
 }
@@ -138,7 +138,7 @@ Draft::Draft(KeyRun& key, Effort& effort, Run& run)
 }
 
 Outcome Draft::run(const Command& command) {
-  if (command.as<GetRequest>() != nullptr) {
+  if (command.as<RecordRequest>() != nullptr) {
     if (command.rewrite != Command::Rewrite::kNone) {
       must_store_ |= key_.had_lock || command.rewrite == Command::Rewrite::kFence;
       if (record_.type == ValueType::kHash) need_value();  // its head tells of no fields
@@ -156,8 +156,8 @@ Outcome Draft::run(const Command& command) {
   if (command.kept_flush() < key_.flush) return {PutReply{}};
   if (!command.is_blind()) need_time_for(record_.expiry_ms);
   if (const auto* const causal = command.as<CausalPutRequest>()) return put(*causal);
-  if (const auto* const atomic = command.as<AtomicRequest>())
-    return atomic->withdrawal.is_made() ? Outcome{withdrawn_error()} : apply_steps(atomic->command);
+  if (const auto* const single = command.as<StepsRequest>())
+    return single->withdrawal.is_made() ? Outcome{withdrawn_error()} : apply_steps(single->command);
   if (is_causal_) {
     if (!command.is_unconditional() || command.is_blind()) return wrong_type(true);
     replace_siblings({});
@@ -325,7 +325,7 @@ void Draft::set(std::string_view value, uint64_t expiry_ms, ValueType type) {
   has_value_ = true;
 }
 
-void Draft::set(AtomicState state) {
+void Draft::set(KeyState state) {
   if (state.type == ValueType::kCausal) {
     remove();
     replace_siblings(*state.value);
@@ -424,7 +424,7 @@ Outcome Draft::get(const Command& command) {
 Outcome Draft::get(const Command& command, const Copy& copy) {
   const RecordView stored = copy.view();
   need_time_for(stored.expires_at());
-  const size_t bytes_max = command.as<GetRequest>()->bytes_max;
+  const size_t bytes_max = command.as<RecordRequest>()->bytes_max;
   const bool is_shown = stored.is_live(key_.past_ms) && (bytes_max == 0 || copy.bytes <= bytes_max);
   if (is_shown && !copy.is_whole()) {
     key_.lacks_value = true;
@@ -433,7 +433,7 @@ Outcome Draft::get(const Command& command, const Copy& copy) {
   if (run_.need != Run::Need::kNothing) return {};
   const size_t kept = copy.record.size() - (is_shown ? 0 : stored.value.size());
   effort_.answer_bytes += kept;
-  return read_outcome(*command.as<GetRequest>(), {copy.record.substr(0, kept), copy.bytes}, key_,
+  return read_outcome(*command.as<RecordRequest>(), {copy.record.substr(0, kept), copy.bytes}, key_,
                       run_);
 }
 
@@ -537,14 +537,14 @@ void Draft::raise_horizon() {
   must_store_ = true;
 }
 
-bool Draft::is_as_watched(const pb::AtomicCommand& command) const {
+bool Draft::is_as_watched(const pb::StepList& command) const {
   if (command.had_value() != (is_causal_ || !record_.tombstone)) return false;
   if (log_.changed != 0) return log_.changed == command.watched_hlc();
   return command.watched_at() > log_.forgotten + kClockLag && command.watched_flush() == key_.flush;
 }
 
-Outcome Draft::apply_steps(const pb::AtomicCommand& command) {
-  AtomicReply reply;
+Outcome Draft::apply_steps(const pb::StepList& command) {
+  StepsReply reply;
   if (command.is_watched()) end_fields();
   if (command.is_watched() && !is_as_watched(command)) {
     reply.outcome.set_is_changed(true);

@@ -46,7 +46,7 @@ class Draft {
   // Of a large collection, where that is due and safe.
   void checkpoint();
   Key key();
-  bool is_as_watched(const pb::AtomicCommand& command) const;
+  bool is_as_watched(const pb::StepList& command) const;
   // Both make the intent, in place of finish().
   void intend(Key changed);
   void intend_nothing() { make_intent(nullptr); }
@@ -59,7 +59,7 @@ class Draft {
   void make_intent(const storage::RecordView* before);
   void remove();
   void set(std::string_view value, uint64_t expiry_ms, ValueType type);
-  void set(AtomicState state);
+  void set(KeyState state);
   void expire();
   void end_fields();
   // With its log applied; to be given to set_causal().
@@ -80,7 +80,7 @@ class Draft {
   Outcome put(const PutRequest& request);
   Outcome put(const CausalPutRequest& request);
   Outcome decide(const DecideRequest& request);
-  Outcome apply_steps(const pb::AtomicCommand& command);
+  Outcome apply_steps(const pb::StepList& command);
 
   KeyRun& key_;
   Effort& effort_;
@@ -97,11 +97,11 @@ class Draft {
 };
 
 // Applies the steps, and notes what they have spent and lacked. The times are as in KeyRun.
-Keyspace run_steps(const pb::AtomicCommand& command, std::span<Key> keys, uint64_t past_ms,
-                   bool knows_time, Effort& effort, Run& run, AtomicReply& reply);
+Keyspace run_steps(const pb::StepList& command, std::span<Key> keys, uint64_t past_ms,
+                   bool knows_time, Effort& effort, Run& run, StepsReply& reply);
 // What a read of `copy` comes to; it takes the record's bytes. REQUIRES: copy.is_whole(), unless
 // the value is over or too large for the request.
-Outcome read_outcome(const GetRequest& request, Copy&& copy, const KeyRun& key, const Run& run);
+Outcome read_outcome(const RecordRequest& request, Copy&& copy, const KeyRun& key, const Run& run);
 ErrorReply too_many_pages();
 
 }  // namespace torc::node

@@ -78,7 +78,7 @@ std::string LongRun::await_record(std::string_view name, bool may_be_own, bool m
 }
 
 bool may_wait(std::span<const Command> commands) {
-  const pb::AtomicCommand* const first = commands.empty() ? nullptr : commands.front().steps();
+  const pb::StepList* const first = commands.empty() ? nullptr : commands.front().steps();
   return commands.size() > 1 ||
          (first != nullptr && (first->steps_size() > 1 || has_script(*first)));
 }

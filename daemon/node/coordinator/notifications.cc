@@ -49,9 +49,9 @@ NotifiedKey add_notified(const KeyRun& key, EventClasses classes, Outcome& outco
 // No function of a command runs for these.
 void add_misses_of_gets(std::span<const Command> commands, Run& run) {
   for (uint32_t i = 0; i < run.outcomes.size(); ++i) {
-    const auto* const get = commands[i].as<GetRequest>();
+    const auto* const get = commands[i].as<RecordRequest>();
     const std::optional<Reply>& reply = run.outcomes[i].reply;
-    const auto* const got = reply ? std::get_if<GetReply>(&*reply) : nullptr;
+    const auto* const got = reply ? std::get_if<RecordReply>(&*reply) : nullptr;
     if (get == nullptr || got == nullptr || got->found || get->is_watch ||
         connection_of(commands[i].id) == kInnerConnection) {
       continue;

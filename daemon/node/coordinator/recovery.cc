@@ -21,7 +21,7 @@ void Recovery::decide(const std::string& name, bool has_committed, InnerRequests
   using enum Command::Rewrite;
   context_.run(rewrite(name, runtime.keeps(Rule::kAbortIsWritten) ? kFence : kUnlessAgreed),
                [this, name](Reply& reply) {
-                 if (const auto* const read = std::get_if<GetReply>(&reply)) {
+                 if (const auto* const read = std::get_if<RecordReply>(&reply)) {
                    if (read->found && storage::is_undecided(name, read->value()))
                      return look_at(name, read->value());
                    const std::string text(storage::is_old_decision_key(name) ? read->value() : "");

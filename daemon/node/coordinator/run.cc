@@ -13,7 +13,7 @@ namespace {
 using Need = Run::Need;
 
 bool publishes(const Outcome& outcome) {
-  const auto* const done = std::get_if<AtomicReply>(&*outcome.reply);
+  const auto* const done = std::get_if<StepsReply>(&*outcome.reply);
   return done != nullptr && done->outcome.publications_size() > 0;
 }
 
@@ -24,7 +24,7 @@ void run_gets(std::span<const Command> commands, Run& run) {
   }
   for (size_t i = 0; i < commands.size() && run.need == Need::kNothing; ++i) {
     KeyRun& key = run.keys[commands[i].row];
-    Outcome outcome = read_outcome(*commands[i].as<GetRequest>(), std::move(key.base), key, run);
+    Outcome outcome = read_outcome(*commands[i].as<RecordRequest>(), std::move(key.base), key, run);
     // The size of a value is of use to the session in any case.
     const bool is_stopped = i > 0 && run.outcomes.back().is_obstructed() && !outcome.is_large();
     run.outcomes.push_back(is_stopped ? Outcome() : std::move(outcome));
@@ -93,7 +93,7 @@ void Run::run(std::span<const Command> commands, PageSet& pages, bool may_take_l
     need = Need::kThread;
     return;
   }
-  const auto is_get = [](const Command& command) { return command.as<GetRequest>() != nullptr; };
+  const auto is_get = [](const Command& command) { return command.as<RecordRequest>() != nullptr; };
   if (!are_transactions && !keys.front().ballot && std::ranges::all_of(commands, is_get)) {
     run_gets(commands, *this);
     if ((notified.classes & kMissEvents) != 0 && need == Need::kNothing)

@@ -58,8 +58,8 @@ struct KeyRun {
 // another run, if the owners then tell the same.
 struct Trial {
   struct Change {
-    AtomicState before;
-    std::optional<AtomicState> after{};  // none: it is not written
+    KeyState before;
+    std::optional<KeyState> after{};  // none: it is not written
   };
   std::map<std::string, Change, std::less<>> keys{};
   std::vector<Outcome> outcomes{};

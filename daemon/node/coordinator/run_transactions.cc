@@ -13,8 +13,8 @@ namespace {
 using Need = Run::Need;
 
 // An intent is likely to commit.
-AtomicState state_of_peek(std::string_view key, std::string_view encoded, uint64_t past_ms,
-                          bool takes_root) {
+KeyState state_of_peek(std::string_view key, std::string_view encoded, uint64_t past_ms,
+                       bool takes_root) {
   storage::RecordView record = storage::RecordView::parse(encoded).value_or(storage::RecordView());
   std::string bytes;
   if (!record.lock.empty()) record = storage::resolved(key, record, "", bytes);
@@ -68,7 +68,7 @@ class Transactions {
 
   Reply run_one(const TransactionRequest& request, std::set<std::string, std::less<>>& unnamed) {
     if (request.withdrawal.is_made()) return withdrawn_error();
-    AtomicReply reply;
+    StepsReply reply;
     places_.clear();
     for (const TransactionRequest::Key& key : request.keys) {
       const size_t place =
@@ -86,7 +86,7 @@ class Transactions {
     if (!unnamed.empty()) std::ranges::sort(places_);
     size_t elements = 0;
     for (const size_t place : places_) {
-      const AtomicState& state = keys_[place].state;
+      const KeyState& state = keys_[place].state;
       if (state.type != ValueType::kString) elements += state.value->size();
     }
     if (!effort_.may_take_long && takes_long(request.command, elements)) {
@@ -112,7 +112,7 @@ class Transactions {
   // ---- Keys that a transaction has not named
 
   // As the transactions before it have left the key.
-  AtomicState guess(std::string_view name) {
+  KeyState guess(std::string_view name) {
     if (const std::optional<size_t> place = place_of(name)) {
       can_count_ &= !keys_[*place].copied_from;
       effort_.work +=
@@ -128,7 +128,7 @@ class Transactions {
   // At first it takes what is at hand, and the keys are then asked for all at once. If that keeps
   // leading to further keys, it follows a chain, and waits for the record of each. At last it does
   // not trust this daemon's copies either.
-  AtomicState first_guess(std::string_view name) {
+  KeyState first_guess(std::string_view name) {
     constexpr uint32_t kHastyRunsMax = 2;
     constexpr uint32_t kTrustingRunsMax = 4;
     constexpr size_t kQuickBytesMax = 4 << 20;
@@ -143,13 +143,12 @@ class Transactions {
     } else if (peeked_bytes_ < kQuickBytesMax) {
       record = run_.own.record(name, false).value_or("");
     }
-    AtomicState state =
-        state_of_peek(name, record, run_.past_ms, is_patient || run_.trusts_own_roots);
+    KeyState state = state_of_peek(name, record, run_.past_ms, is_patient || run_.trusts_own_roots);
     peeked_bytes_ += state.value ? state.value->size() : 0;
     return state;
   }
 
-  void take_unnamed(Keyspace& keyspace, const pb::AtomicOutcome& outcome,
+  void take_unnamed(Keyspace& keyspace, const pb::StepListOutcome& outcome,
                     std::set<std::string, std::less<>>& unnamed) {
     // A copy points at the name of its source.
     const auto is_copy = [](const Key& key) { return key.copied_from.has_value(); };
@@ -270,8 +269,7 @@ bool needs_thread(std::span<const Command> commands, const Run& run) {
   constexpr size_t kQuickKeysMax = 2048;
   size_t script_bytes = 0;
   for (const Command& command : run.trial ? commands.first(0) : commands) {
-    for (const pb::AtomicStep& step : command.steps()->steps())
-      script_bytes += step.script().size();
+    for (const pb::Step& step : command.steps()->steps()) script_bytes += step.script().size();
   }
   return run.keys.size() > kQuickKeysMax || kWorkPerScriptByte * script_bytes > kQuickWorkMax;
 }

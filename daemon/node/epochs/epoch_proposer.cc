@@ -102,9 +102,9 @@ void EpochProposer::begin_proposal() {
     const Proposal& first = proposals_.front().proposal;
     auto topology = make(first.change);
     if (!topology) {
-      settle(0, Kind::kRefused, topology.error());
+      conclude(0, Kind::kRefused, topology.error());
     } else if (first.plan && *first.plan != pin_of(*cluster_.view, *topology)) {
-      settle(0, Kind::kPlanChanged, "the topology has moved on");
+      conclude(0, Kind::kPlanChanged, "the topology has moved on");
     } else {
       return begin(Run::kProposal, *std::move(topology));
     }
@@ -129,7 +129,7 @@ void EpochProposer::begin(Run run, membership::TopologyPtr topology) {
 
 void EpochProposer::on_view_changed() {
   const ClusterView& view = *cluster_.view;
-  if (std::exchange(run_, Run::kNone) == Run::kProposal) settle_proposal();
+  if (std::exchange(run_, Run::kNone) == Run::kProposal) conclude_proposal();
   if (agreement_.decided_digest() == view.digest()) {
     for (const pb::TopologyMember& member : view.topology().body().members()) {
       const NodeId id{member.id()};
@@ -145,12 +145,12 @@ void EpochProposer::on_view_changed() {
 
 void EpochProposer::on_dismissed(const membership::Topology& topology) {
   if (run_ != Run::kProposal || topology.digest() != own_digest_) return;
-  settle(0, Kind::kDecided, {}, own_epoch_);
+  conclude(0, Kind::kDecided, {}, own_epoch_);
   run_ = Run::kFinishing;
 }
 
 // The first proposal was being voted on, and its epoch has been decided.
-void EpochProposer::settle_proposal() {
+void EpochProposer::conclude_proposal() {
   const ClusterView& view = *cluster_.view;
   const bool is_next = view.epoch() == own_epoch_;
   const bool is_after_next = view.epoch() == own_epoch_ + 1;
@@ -158,15 +158,15 @@ void EpochProposer::settle_proposal() {
                            : is_after_next ? view.topology().body().previous_digest()
                                            : 0;
   if (decided != 0 && decided == own_digest_) {
-    settle(0, Kind::kDecided, {}, own_epoch_);
+    conclude(0, Kind::kDecided, {}, own_epoch_);
   } else if (decided == 0 && agreement_.own_is_out()) {
-    settle(0, Kind::kUnknown,
-           "several epochs were decided meanwhile, and one of them may contain this change");
+    conclude(0, Kind::kUnknown,
+             "several epochs were decided meanwhile, and one of them may contain this change");
   }
   // Otherwise another record won, and this change is proposed again on top of it.
 }
 
-void EpochProposer::settle(size_t which, Kind kind, std::string words, uint64_t epoch) {
+void EpochProposer::conclude(size_t which, Kind kind, std::string words, uint64_t epoch) {
   outcomes_.push_back({.id = proposals_[which].proposal.id,
                        .kind = kind,
                        .epoch = epoch,
@@ -222,11 +222,11 @@ void EpochProposer::expire_proposals() {
     const bool is_out = is_running && agreement_.own_is_out();
     if (is_running && !is_out) (void)agreement_.withdraw();
     if (!is_out) {
-      settle(i, Kind::kNoMajority,
-             "nothing has changed: no majority of the members has agreed: " + missing);
+      conclude(i, Kind::kNoMajority,
+               "nothing has changed: no majority of the members has agreed: " + missing);
     } else {
-      settle(i, Kind::kUnknown,
-             "it was proposed, and no majority is known to have agreed: " + missing);
+      conclude(i, Kind::kUnknown,
+               "it was proposed, and no majority is known to have agreed: " + missing);
     }
     // What the voters were asked to accept is brought to its end. It may be decided already, and be
     // stored now.

@@ -91,8 +91,8 @@ class EpochProposer final : public Part {
   void show_what_is_stuck();
   size_t voters_before_self() const;  // alive, as far as is known
 
-  void settle_proposal();
-  void settle(size_t which, ProposalOutcome::Kind kind, std::string words, uint64_t epoch = 0);
+  void conclude_proposal();
+  void conclude(size_t which, ProposalOutcome::Kind kind, std::string words, uint64_t epoch = 0);
   std::string who_is_missing() const;
 
   Runtime& runtime_;

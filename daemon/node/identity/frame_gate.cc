@@ -5,14 +5,14 @@ namespace {
 
 // Whether the sender's disk becomes part of a quorum, with this message or the answer to it.
 bool relies_on_disk(const pb::Envelope& message) {
-  return message.has_batch() || message.has_batch_reply() || message.has_page() ||
-         message.has_page_reply() || message.has_handoff_reply() || message.has_copy_reply() ||
+  return message.has_batch() || message.has_batch_reply() || message.has_range() ||
+         message.has_range_reply() || message.has_handoff_reply() || message.has_copy_reply() ||
          message.has_agreement();
 }
 
 bool has_records(const pb::Envelope& message) {
   return message.batch_reply().has_records() ||
-         (message.has_page_reply() && message.page_reply().status() == pb::OK);
+         (message.has_range_reply() && message.range_reply().status() == pb::OK);
 }
 
 // A copy that advertises the address of its original hears no answers, so it is in doubt.
@@ -64,7 +64,7 @@ void FrameGate::on_view_changed(const ClusterView& before) {
 
 // It only coordinates, as a member without data does: owners check the epoch of each request.
 bool FrameGate::is_request_of_leaver(const pb::Envelope& message) const {
-  if (!message.has_batch() && !message.has_page() && !message.has_publications()) return false;
+  if (!message.has_batch() && !message.has_range() && !message.has_publications()) return false;
   const auto leaver = leavers_.find({message.from()});
   return leaver != leavers_.end() && runtime_.now.at < leaver->second.until &&
          leaver->second.address == Address::from_bytes(message.sender());

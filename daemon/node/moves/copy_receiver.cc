@@ -93,7 +93,7 @@ Task<> CopyReceiver::run() {
 std::vector<std::string> CopyReceiver::plan() {
   const ClusterView& view = *cluster_.view;
   sources_.clear();  // of an attempt that failed
-  wanted_ = merged_ = settling_ = copied_ = confirmed_ = PartitionSet(view.partitions());
+  wanted_ = merged_ = healing_ = copied_ = confirmed_ = PartitionSet(view.partitions());
   std::set<NodeId> owners;
   for (uint32_t partition = 0; partition < view.partitions(); ++partition) {
     if (view.is_settled(partition) || !must_copy(move_of(partition), cluster_.self)) continue;
@@ -161,7 +161,7 @@ void CopyReceiver::begin_streams() {
   std::map<NodeId, std::vector<uint32_t>> wanted;
   for (uint32_t partition = 0; partition < cluster_.view->partitions(); ++partition) {
     if (cluster_.view->is_settled(partition) || copied_.contains(partition) ||
-        settling_.contains(partition)) {
+        healing_.contains(partition)) {
       continue;
     }
     for (const NodeId id : sources_of(partition, living)) wanted[id].push_back(partition);
@@ -410,12 +410,12 @@ void CopyReceiver::note_source(const Source& source, uint32_t partition) {
 
 void CopyReceiver::note_if_copied(uint32_t partition) {
   if (cluster_.view->is_settled(partition) || copied_.contains(partition) ||
-      settling_.contains(partition) || !has_copied(partition)) {
+      healing_.contains(partition) || !has_copied(partition)) {
     return;
   }
   if (!merged_.contains(partition)) return copied_.insert(partition);
-  settling_.insert(partition);
-  settle_(partition, [this, partition, transition = transition_] {
+  healing_.insert(partition);
+  heal_(partition, [this, partition, transition = transition_] {
     if (transition != transition_) return;
     copied_.insert(partition);
     confirm_soon(kConfirmInterval);

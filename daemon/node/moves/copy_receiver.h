@@ -51,14 +51,14 @@ class CopyReceiver {
   // dead would mean to copy their data from several others.
   static constexpr Duration kHearsAllAfter = std::chrono::seconds(3);
 
-  // As Settler::settle (repair/settler.h).
-  using Settle = std::function<void(uint32_t partition, std::function<void()> then)>;
+  // As MergeHealer::heal (repair/merge_healer.h).
+  using Heal = std::function<void(uint32_t partition, std::function<void()> then)>;
 
   // `restarts` is the durable counter, which keeps the sessions of this life apart from earlier
   // ones.
   CopyReceiver(Runtime& runtime, const ClusterState& cluster, const HealthState& health,
                DiskState& disk, ExpiryClock& expiry, PurgeFence& fence, Cutover& cutover,
-               Throttle& throttle, Settle settle)
+               Throttle& throttle, Heal heal)
       : runtime_(runtime),
         cluster_(cluster),
         health_(health),
@@ -67,7 +67,7 @@ class CopyReceiver {
         fence_(fence),
         cutover_(cutover),
         throttle_(throttle),
-        settle_(std::move(settle)) {}
+        heal_(std::move(heal)) {}
   void start(uint64_t restarts) {
     last_session_ = restarts << 32;
     hears_all_at_ = runtime_.now.at + kHearsAllAfter;
@@ -176,7 +176,7 @@ class CopyReceiver {
   PurgeFence& fence_;
   Cutover& cutover_;
   Throttle& throttle_;
-  const Settle settle_;
+  const Heal heal_;
   uint64_t last_session_ = 0;
   Instant hears_all_at_{};
   uint64_t transition_ = 0;  // 0: nothing moves
@@ -184,7 +184,7 @@ class CopyReceiver {
   std::vector<Source> sources_;  // the present owners of what this daemon has to copy
   PartitionSet wanted_;          // partitions to copy
   PartitionSet merged_;          // with records of another source than the one that is replaced
-  PartitionSet settling_;        // of those: the Settler has been asked
+  PartitionSet healing_;         // of those: the MergeHealer has been asked
   PartitionSet copied_;          // whole, from all sources they need
   PartitionSet confirmed_;       // and durable
   uint64_t source_floor_ = 0;    // the highest expiry floor that came with a copy

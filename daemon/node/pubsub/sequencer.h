@@ -15,7 +15,7 @@
 
 #include <absl/container/flat_hash_map.h>
 
-#include "daemon/node/base/proto/atomic.pb.h"
+#include "daemon/node/base/proto/steps.pb.h"
 #include "membership/instant.h"
 
 namespace torc::node {

@@ -23,7 +23,7 @@ void Comparer::start() {
   // Among others, the first pass follows when they are heard.
   const RepairConfig& repair = runtime_.config.repair;
   const bool is_alone = cluster_.view->has_one_member();
-  pass_at_ = runtime_.now.at + (is_alone ? repair.settle_time : repair.pass_interval);
+  pass_at_ = runtime_.now.at + (is_alone ? repair.pass_delay : repair.pass_interval);
   timer_.wake_at(pass_at_);
   tasks_.start(begin_rounds());
 }
@@ -64,7 +64,7 @@ void Comparer::suspect_all() {
 }
 
 void Comparer::pass_soon() {
-  pass_at_ = std::min(pass_at_, runtime_.now.at + runtime_.config.repair.settle_time);
+  pass_at_ = std::min(pass_at_, runtime_.now.at + runtime_.config.repair.pass_delay);
   is_next_due_ = next_ != 0;
   timer_.wake_at(pass_at_);
 }
@@ -110,7 +110,7 @@ uint32_t Comparer::waiting() const {
 std::optional<uint32_t> Comparer::next_partition() {
   if (runtime_.now.at >= retry_at_ && !failed_.empty()) {
     suspects_.insert(std::exchange(failed_, PartitionSet(cluster_.view->partitions())));
-    retry_at_ = runtime_.now.at + runtime_.config.repair.settle_time;
+    retry_at_ = runtime_.now.at + runtime_.config.repair.pass_delay;
   }
   // Those of compare_own() go first: under load others are suspected again and again.
   for (const auto& [partition, after] : own_) {
@@ -382,15 +382,15 @@ Task<Comparer::Outcome> Comparer::heal(Round& round) {
   };
   // From the last leaf to the first; what lies behind one was compared.
   for (const uint32_t leaf : round.differing | std::views::reverse) {
-    PageQuery page{.keys_max = 2 * kRecordsPerLeaf, .left_out = round.left_out};
+    RangeQuery range{.keys_max = 2 * kRecordsPerLeaf, .left_out = round.left_out};
     for (uint64_t position = storage::leaf_begin(leaf, round.leaves);
          position < storage::leaf_begin(leaf + 1, round.leaves);) {
-      page.from = static_cast<uint32_t>(position);
-      const Reply reply = co_await healer_.find_differences(round.partition, page);
+      range.from = static_cast<uint32_t>(position);
+      const Reply reply = co_await healer_.find_differences(round.partition, range);
       if (goes_on(reply)) {
         const auto& found = std::get<ScanReply>(reply);
         position = found.cursor;
-        page.after = found.after;
+        range.after = found.after;
         if (co_await healer_.heal(found.keys, round.left_out, kHealingMax, goes_on)) continue;
       }
       if (!has_failed || !disk_.unreadable.contains(round.partition)) co_return Outcome::kFailed;

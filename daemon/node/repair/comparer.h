@@ -136,7 +136,7 @@ class Comparer {
   // False: no round is due, or it has to wait for another one.
   bool begin_next();
   void give_up_if(const std::function<bool(const Round&)>& holds);
-  // After settle_time, or after the pass that runs.
+  // After pass_delay, or after the pass that runs.
   void pass_soon();
   // The next partition that this daemon has to compare; none: the pass is over.
   std::optional<uint32_t> next_partition();

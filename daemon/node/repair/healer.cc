@@ -38,10 +38,10 @@ Task<bool> Healer::heal(std::vector<std::string> keys, std::vector<NodeId> left_
   co_return co_await heals.join();
 }
 
-Task<Reply> Healer::find_differences(uint32_t partition, PageQuery query) {
+Task<Reply> Healer::find_differences(uint32_t partition, RangeQuery query) {
   query.wants_differences = true;
   co_return co_await reply_of(runtime_, [&](InnerRequests::Then then) {
-    pages_.read(partition, std::move(query), std::move(then));
+    ranges_.read(partition, std::move(query), std::move(then));
   });
 }
 

@@ -10,7 +10,7 @@
 
 #include "daemon/node/base/runtime/await.h"
 #include "daemon/node/coordinator/coordinator.h"
-#include "daemon/node/scans/pages.h"
+#include "daemon/node/scans/range_fetcher.h"
 
 namespace torc::node {
 
@@ -43,8 +43,8 @@ class Healer {
     TaskGroup running_;
   };
 
-  Healer(Runtime& runtime, Coordinator& coordinator, Pages& pages, StandIns& stand_ins)
-      : runtime_(runtime), coordinator_(coordinator), pages_(pages), stand_ins_(stand_ins) {}
+  Healer(Runtime& runtime, Coordinator& coordinator, RangeFetcher& ranges, StandIns& stand_ins)
+      : runtime_(runtime), coordinator_(coordinator), ranges_(ranges), stand_ins_(stand_ins) {}
 
   Task<Reply> run(Command command);
   // Makes the living owners of each key equal, in a Window.
@@ -52,7 +52,7 @@ class Healer {
                   Judge judge);
   // The keys from a position on whose records differ between the owners: a ScanReply with the
   // position to go on at.
-  Task<Reply> find_differences(uint32_t partition, PageQuery query);
+  Task<Reply> find_differences(uint32_t partition, RangeQuery query);
   // As Recovery::decide.
   Task<Reply> decide(std::string name);
 
@@ -67,7 +67,7 @@ class Healer {
  private:
   Runtime& runtime_;
   Coordinator& coordinator_;
-  Pages& pages_;
+  RangeFetcher& ranges_;
   StandIns& stand_ins_;
 };
 

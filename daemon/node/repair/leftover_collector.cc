@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "daemon/node/repair/next_page.h"
+#include "daemon/node/repair/next_range.h"
 #include "storage/common/hlc.h"
 #include "storage/transactions/decision.h"
 #include "storage/types/collection.h"
@@ -90,7 +90,7 @@ Task<bool> LeftoverCollector::rewrite_all(Keys keys) {
 Task<bool> LeftoverCollector::finish_decision(std::string key) {
   while (true) {
     const Reply reply = co_await healer_.run(rewrite(key));
-    const auto* const decision = std::get_if<GetReply>(&reply);
+    const auto* const decision = std::get_if<RecordReply>(&reply);
     if (decision == nullptr || !decision->found) co_return has_succeeded(reply);
     if (storage::is_undecided(key, decision->value())) {
       if (!has_succeeded(co_await healer_.decide(key))) co_return false;
@@ -115,7 +115,7 @@ Task<bool> LeftoverCollector::finish_generations(uint32_t partition, Keys pages)
   for (const std::string& page : pages) {
     const storage::Generation generation = storage::generation_of_page(page);
     const auto judge = [&dead, generation](const Reply& reply) {
-      const auto* const root = std::get_if<GetReply>(&reply);
+      const auto* const root = std::get_if<RecordReply>(&reply);
       if (root != nullptr && (!root->found || !storage::is_collection(root->type) ||
                               storage::generation_of(root->value()) != generation.id)) {
         dead.insert(generation);
@@ -130,13 +130,13 @@ Task<bool> LeftoverCollector::finish_generations(uint32_t partition, Keys pages)
 
 Task<bool> LeftoverCollector::delete_pages(uint32_t partition, std::set<storage::Generation> dead) {
   constexpr uint32_t kKeysAtOnce = 1000;
-  storage::ReadPage read{partition, 0, kKeysAtOnce, UINT32_MAX};
+  storage::ReadRange read{partition, 0, kKeysAtOnce, UINT32_MAX};
   for (bool has_more = !dead.empty(); has_more;) {
     const storage::StorageResult result = co_await result_of(runtime_, read);
     if (!result.status.ok()) co_return false;
-    const auto& page = std::get<storage::ReadPageResult>(result.value);
+    const auto& range = std::get<storage::ReadRangeResult>(result.value);
     Healer::Window deletions(healer_, kRunningMax);
-    for (const auto& [key, record] : page.keys) {
+    for (const auto& [key, record] : range.keys) {
       if (!storage::is_page_key(key) || !dead.contains(storage::generation_of_page(key)) ||
           !is_key(*storage::RecordView::parse(record))) {
         continue;
@@ -144,7 +144,7 @@ Task<bool> LeftoverCollector::delete_pages(uint32_t partition, std::set<storage:
       if (!co_await deletions.add(deletion(std::string(key), {Level::kOne}))) break;
     }
     if (!co_await deletions.join()) co_return false;
-    has_more = move_behind(page, read);
+    has_more = move_behind(range, read);
   }
   co_return true;
 }

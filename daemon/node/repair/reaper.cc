@@ -4,7 +4,7 @@
 #include <functional>
 #include <iterator>
 
-#include "daemon/node/repair/next_page.h"
+#include "daemon/node/repair/next_range.h"
 #include "daemon/node/values/key_events.h"
 #include "storage/types/field_lifetimes.h"
 
@@ -109,7 +109,7 @@ void Reaper::reap() {
     const auto at = queue_.insert(std::move(entry));
     by_key_[at->second.key] = at;
     Command command = rewrite(at->second.key);
-    std::get<GetRequest>(command.request).bytes_max = 1;  // a renewed value is not fetched
+    std::get<RecordRequest>(command.request).bytes_max = 1;  // a renewed value is not fetched
     command.id = runtime_.inner.expect([this, due = at->second](Reply& reply) {
       --running_;
       const auto known = by_key_.find(due.key);
@@ -139,12 +139,12 @@ std::optional<uint32_t> Reaper::next_partition() {
 }
 
 Task<> Reaper::read_partitions() {
-  constexpr uint32_t kPageKeys = 4096;
-  constexpr uint32_t kPageBytes = 256 << 10;
+  constexpr uint32_t kRangeKeys = 4096;
+  constexpr uint32_t kRangeBytes = 256 << 10;
   while (const std::optional<uint32_t> partition = next_partition()) {
     reading_from_ = *std::exchange(unread_from_[*partition], kAllRead);
     // With a time it passes over the pages of collections.
-    storage::ReadPage read{*partition, 0, kPageKeys, kPageBytes, std::nullopt, 1};
+    storage::ReadRange read{*partition, 0, kRangeKeys, kRangeBytes, std::nullopt, 1};
     read.shows_first_expiry = true;
     for (bool has_more = true; has_more;) {
       const storage::StorageResult result = co_await result_of(runtime_, read);
@@ -153,12 +153,12 @@ Task<> Reaper::read_partitions() {
           unread = std::min(*unread, expiry_.past_ms() + kReadAheadMs + kRetryMs);
         co_return;
       }
-      const auto& page = std::get<storage::ReadPageResult>(result.value);
-      for (const auto& [key, outline] : page.keys) {
+      const auto& range = std::get<storage::ReadRangeResult>(result.value);
+      for (const auto& [key, outline] : range.keys) {
         const auto record = storage::RecordView::parse(outline);
         if (record && record->expires_at() != 0) note(*partition, key, *record);
       }
-      has_more = move_behind(page, read);
+      has_more = move_behind(range, read);
     }
   }
 }

@@ -9,7 +9,7 @@
 #include "daemon/node/repair/handoff.h"
 #include "daemon/node/repair/healer.h"
 #include "daemon/node/repair/hints.h"
-#include "daemon/node/repair/settler.h"
+#include "daemon/node/repair/merge_healer.h"
 
 namespace torc::node {
 
@@ -24,7 +24,7 @@ class Repairer {
         comparer_(runtime, cluster, health, disk, expiry, replica, digests_, healer_, throttle),
         hints_(runtime, cluster, time, healer_, comparer_),
         handoff_(runtime, cluster, disk, healer_),
-        settler_(runtime, cluster, health, healer_),
+        merge_healer_(runtime, cluster, health, healer_),
         survey_(runtime, cluster, disk) {}
 
   // Called once, when this daemon has become a member.
@@ -45,7 +45,7 @@ class Repairer {
   void on_gossip(const pb::Envelope& message) { comparer_.on_gossip(message); }
   void on_message(const pb::Envelope& message);
   void on_request(RequestId id, const RepairRequest& request) { comparer_.on_request(id, request); }
-  Settler& settler() { return settler_; }
+  MergeHealer& merge_healer() { return merge_healer_; }
   Handoff& handoff() { return handoff_; }
   // To be called after every input.
   void follow_up();
@@ -65,7 +65,7 @@ class Repairer {
   Comparer comparer_;
   Hints hints_;
   Handoff handoff_;
-  Settler settler_;
+  MergeHealer merge_healer_;
   DamageSurvey survey_;
 };
 

@@ -23,7 +23,7 @@ Promises::KeyId id_of(std::string_view key) {
 }
 
 bool has_old_value(Verb verb, const RecordView& record) {
-  return verb == Verb::kSettle || verb == Verb::kRepair ||
+  return verb == Verb::kRewrite || verb == Verb::kRepair ||
          (verb == Verb::kIntend && !record.lock.empty() && storage::changes_nothing(record));
 }
 

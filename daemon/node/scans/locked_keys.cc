@@ -25,10 +25,10 @@ void answer_with_locked(Runtime& runtime, RequestId client, ScanReply found,
   };
   const auto progress = std::make_shared<Progress>(std::move(found), locked.size());
   for (const std::string& key : locked) {
-    AtomicRequest read{.key = key, .command = {}};
+    StepsRequest read{.key = key, .command = {}};
     add_call(read.command, {"TYPE", key});
     runtime.inner.ask(std::move(read), {}, [&runtime, client, progress, key, type](Reply& reply) {
-      const auto* const done = std::get_if<AtomicReply>(&reply);
+      const auto* const done = std::get_if<StepsReply>(&reply);
       auto* const scan = std::get_if<ScanReply>(&progress->reply);
       if (done == nullptr) {
         progress->reply = std::move(reply);

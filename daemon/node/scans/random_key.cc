@@ -44,7 +44,7 @@ void extend_sample(Runtime& runtime, const std::shared_ptr<KeySample>& sample) {
       if (!is_round && !is_late && keys.size() < kSampleKeys) {
         sample->has_wrapped |= scan->cursor == 0;
         sample->next.cursor = scan->cursor;
-        // Most keys are those of other users or databases, and small pages would take too long.
+        // Most keys are those of other users or databases, and small ranges would take too long.
         if (scan->cursor != 0) sample->next.count = Scanner::kCountMax;
         return extend_sample(runtime, sample);
       }

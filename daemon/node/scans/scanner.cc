@@ -11,21 +11,21 @@ namespace torc::node {
 namespace {
 
 constexpr int kPositionBits = 32;
-// Pages that began with their call time out before it: their errors name the owners.
-constexpr Duration kPagesFirst = std::chrono::milliseconds(10);
+// Ranges that began with their call time out before it: their errors name the owners.
+constexpr Duration kRangesFirst = std::chrono::milliseconds(10);
 constexpr const char* kTooSlowWords =
     "KEYS takes too long here: use SCAN, unless replicas do not answer (see torc status)";
 constexpr const char* kTooManyStepsWords =
     "the patterns of this user take too long here: use SCAN with a lower COUNT";
 
-// The request id of a page: the number of its call and its place in the batch.
+// The request id of a range: the number of its call and its place in the batch.
 constexpr int kPlaceBits = 8;
 static_assert(Scanner::kPartitionsAtOnce <= 1 << kPlaceBits);
-static_assert(Scanner::kPagesAtOnce >= 2 * Scanner::kCallsMax);  // so that no share is 0
+static_assert(Scanner::kRangesAtOnce >= 2 * Scanner::kCallsMax);  // so that no share is 0
 
 // At most, but for a few steps a key.
-uint64_t steps_of(const Reply& page, const Glob& glob, const VisibleKeys& visible) {
-  const auto* const found = std::get_if<ScanReply>(&page);
+uint64_t steps_of(const Reply& range, const Glob& glob, const VisibleKeys& visible) {
+  const auto* const found = std::get_if<ScanReply>(&range);
   if (found == nullptr || found->keys.empty()) return 0;
   size_t bytes = 0;
   for (const std::string& key : found->keys) bytes += key.size();
@@ -102,20 +102,20 @@ void Scanner::begin(Call call) {
 void Scanner::set_timer(uint32_t number, Call& call) {
   runtime_.deadlines.cancel(call.timer);
   call.timer = runtime_.deadlines.set(
-      runtime_.now.at + request_timeout(*cluster_.view) + kPagesFirst, *this, number);
+      runtime_.now.at + request_timeout(*cluster_.view) + kRangesFirst, *this, number);
 }
 
 uint32_t Scanner::share_of(const Call& call) const {
-  uint32_t strict_left = kPagesAtOnce / 2;
+  uint32_t strict_left = kRangesAtOnce / 2;
   uint32_t in_line = 0;
   const Call* first = nullptr;
   for (const auto& [number, one] : calls_) {
     in_line += !one.is_strict;
     if (first == nullptr && one.wants_all && !one.is_strict) first = &one;
     if (one.is_strict && &one != &call)
-      strict_left -= std::min(strict_left - 1, static_cast<uint32_t>(one.pages.size()));
+      strict_left -= std::min(strict_left - 1, static_cast<uint32_t>(one.ranges.size()));
   }
-  const uint32_t share = kPagesAtOnce / static_cast<uint32_t>(calls_.size());
+  const uint32_t share = kRangesAtOnce / static_cast<uint32_t>(calls_.size());
   if (call.is_strict) return std::min(share / 2, strict_left);
   // The oldest KEYS gets half of each other call's share: unlike a SCAN, it fails if it is late.
   if (first == nullptr) return share;
@@ -124,40 +124,40 @@ uint32_t Scanner::share_of(const Call& call) const {
 
 void Scanner::read_on(uint32_t number, Call& call) {
   const auto first = static_cast<uint32_t>(call.cursor >> kPositionBits);
-  const uint32_t left = kPagesAtOnce - std::min(pages_awaited_, kPagesAtOnce - 1);
+  const uint32_t left = kRangesAtOnce - std::min(ranges_awaited_, kRangesAtOnce - 1);
   const uint32_t share = std::min(left, share_of(call));
   const uint32_t count =
       std::min({call.batch, call.batch_max, share, cluster_.view->partitions() - first});
-  call.pages.assign(count, std::nullopt);
+  call.ranges.assign(count, std::nullopt);
   call.awaited = count;
   call.taken = call.steps = 0;
-  pages_awaited_ += count;
+  ranges_awaited_ += count;
   for (uint32_t i = 0; i < count; ++i) {
     const RequestId id = RequestId{number} << kPlaceBits | i;
-    pages_.read(first + i,
-                {.from = i == 0 ? static_cast<uint32_t>(call.cursor) : 0,
-                 .keys_max = call.count - call.looked_at,
-                 .level = call.level,
-                 .wanted = call.wanted,
-                 .after = i == 0 ? call.after : std::nullopt,
-                 .type = call.type,
-                 .database = call.database},
-                [this, id](Reply& page) { read_.emplace_back(id, std::move(page)); });
+    ranges_.read(first + i,
+                 {.from = i == 0 ? static_cast<uint32_t>(call.cursor) : 0,
+                  .keys_max = call.count - call.looked_at,
+                  .level = call.level,
+                  .wanted = call.wanted,
+                  .after = i == 0 ? call.after : std::nullopt,
+                  .type = call.type,
+                  .database = call.database},
+                 [this, id](Reply& range) { read_.emplace_back(id, std::move(range)); });
   }
 }
 
 void Scanner::follow_up() {
   while (true) {
-    auto pages = std::exchange(read_, {});
-    for (auto& [id, page] : pages) {
+    auto ranges = std::exchange(read_, {});
+    for (auto& [id, range] : ranges) {
       const auto number = static_cast<uint32_t>(id >> kPlaceBits);
       Call& call = calls_.at(number);
-      call.steps += steps_of(page, *call.glob, call.visible);
-      call.pages[id & ((1u << kPlaceBits) - 1)] = std::move(page);
+      call.steps += steps_of(range, *call.glob, call.visible);
+      call.ranges[id & ((1u << kPlaceBits) - 1)] = std::move(range);
       if (--call.awaited > 0) continue;
       call.steps < kStepsOfTurn ? take_turn(number) : ready_.push_back(number);
     }
-    if (!pages.empty()) continue;
+    if (!ranges.empty()) continue;
     if (ready_.empty() || timer_ != 0) return;
     if (steps_.free_at() > runtime_.now.at) {
       timer_ = runtime_.deadlines.set(steps_.free_at(), *this, 0);
@@ -188,50 +188,50 @@ void Scanner::on_deadline(uint64_t cookie) {
 
 void Scanner::take_turn(uint32_t number) {
   Call& call = calls_.at(number);
-  const Next next = call.is_answered ? Next::kNothing : take_pages(call);
+  const Next next = call.is_answered ? Next::kNothing : take_ranges(call);
   if (call.wants_all && next != Next::kNothing) set_timer(number, call);
   if (next == Next::kTurn) return ready_.push_back(number);
-  pages_awaited_ -= static_cast<uint32_t>(call.pages.size());
+  ranges_awaited_ -= static_cast<uint32_t>(call.ranges.size());
   if (next == Next::kBatch) return read_on(number, call);
   calls_.erase(number);
 }
 
-Scanner::Next Scanner::take_pages(Call& call) {
+Scanner::Next Scanner::take_ranges(Call& call) {
   bool is_cut_short = false;
-  for (uint64_t steps = 0; call.taken < call.pages.size();) {
+  for (uint64_t steps = 0; call.taken < call.ranges.size();) {
     if (steps >= kStepsOfTurn) {
       if (runtime_.now.at < call.ends_at) return Next::kTurn;
       break;
     }
-    std::optional<Reply> reply = std::exchange(call.pages[call.taken++], std::nullopt);
-    auto* page = std::get_if<ScanReply>(&*reply);
-    if (page == nullptr) {
+    std::optional<Reply> reply = std::exchange(call.ranges[call.taken++], std::nullopt);
+    auto* range = std::get_if<ScanReply>(&*reply);
+    if (range == nullptr) {
       // What was found before is worth an answer; the next call begins with the trouble.
       if (call.wants_all || call.cursor == call.begin) return finish(call, *reply);
       return finish(call, ScanReply{call.cursor, std::move(call.keys)});
     }
-    std::optional<uint64_t> page_steps = take_keys(call, page->keys, call.keys);
-    if (page_steps && !take_keys(call, page->locked, call.locked)) page_steps.reset();
-    const uint64_t taken = page_steps.value_or(kUserStepsMax);
+    std::optional<uint64_t> range_steps = take_keys(call, range->keys, call.keys);
+    if (range_steps && !take_keys(call, range->locked, call.locked)) range_steps.reset();
+    const uint64_t taken = range_steps.value_or(kUserStepsMax);
     steps += taken;
     if (call.steps >= kStepsOfTurn) steps_.take(taken, kStepsPerSecond, runtime_.now.at);
-    if (!page_steps) return finish(call, ErrorReply{ErrorReply::kTooBig, kTooManyStepsWords});
+    if (!range_steps) return finish(call, ErrorReply{ErrorReply::kTooBig, kTooManyStepsWords});
     const uint64_t partition = call.cursor >> kPositionBits;
-    if (page->after && call.is_exhaustive) return finish_behind(call, *std::move(page->after));
-    if (page->after) {
+    if (range->after && call.is_exhaustive) return finish_behind(call, *std::move(range->after));
+    if (range->after) {
       runtime_.warn_of_client(
           "a scan leaves out keys of partition " + std::to_string(partition) +
           ": over 1 MiB of them have one hash, so a client has chosen them for it");
-      ++page->cursor;
+      ++range->cursor;
     }
     call.after.reset();
-    const bool ends = page->cursor == storage::kPositionsEnd;
+    const bool ends = range->cursor == storage::kPositionsEnd;
     call.cursor =
-        ends ? (partition + 1) << kPositionBits : partition << kPositionBits | page->cursor;
+        ends ? (partition + 1) << kPositionBits : partition << kPositionBits | range->cursor;
     if (call.cursor >> kPositionBits == cluster_.view->partitions()) {
       return finish(call, ScanReply{0, std::move(call.keys)});
     }
-    // A page that does not end its partition would leave a gap before the next one.
+    // A range that does not end its partition would leave a gap before the next one.
     is_cut_short = !ends && call.looked_at < call.count;
     if (!ends || call.looked_at >= call.count || found_bytes_ >= kFoundBytesMax) break;
   }

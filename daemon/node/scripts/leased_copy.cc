@@ -14,7 +14,7 @@ void LeasedCopy::read() {
     const auto* const error = std::get_if<ErrorReply>(&reply);
     if (error == nullptr) {
       fresh_until_ = began + kLease;
-      const GetReply& got = std::get<GetReply>(reply);
+      const RecordReply& got = std::get<RecordReply>(reply);
       if (std::exchange(version_, got.version) != got.version || !got.version)
         take(got.found ? got.value() : std::string_view());
     } else if (in_outage_ == InOutage::kCounts) {
@@ -24,7 +24,7 @@ void LeasedCopy::read() {
     is_reading_ = false;
     if (!waiting_.empty()) read();
   };
-  runtime_.inner.ask(GetRequest{.key = key_, .level = {}}, {}, on_read);
+  runtime_.inner.ask(RecordRequest{.key = key_, .level = {}}, {}, on_read);
 }
 
 }  // namespace torc::node

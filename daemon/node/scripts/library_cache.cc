@@ -45,12 +45,12 @@ void LibraryCache::change(RequestId id, ScriptRequest request) {
 }
 
 void LibraryCache::store(RequestId id, const pb::LibraryChange& change) {
-  AtomicRequest request{.key = key_, .command = {}};
-  pb::AtomicStep& step = *request.command.add_steps();
-  step.set_kind(pb::AtomicStep::CHANGE_LIBRARIES);
+  StepsRequest request{.key = key_, .command = {}};
+  pb::Step& step = *request.command.add_steps();
+  step.set_kind(pb::Step::CHANGE_LIBRARIES);
   step.set_value(change.SerializeAsString());
   runtime_.inner.ask(std::move(request), {}, [this, id](Reply& reply) {
-    const auto* const done = std::get_if<AtomicReply>(&reply);
+    const auto* const done = std::get_if<StepsReply>(&reply);
     if (done == nullptr) return runtime_.answer(id, std::get<ErrorReply>(reply));
     const pb::StepOutcome& outcome = done->outcome.steps(0);
     if (!outcome.error().empty()) return runtime_.answer(id, error_text(outcome.error()));

@@ -19,13 +19,13 @@ void ScriptCache::take(std::string_view value) {
 }
 
 void ScriptCache::add(std::string script, bool is_for_good, Instant deadline, Then then) {
-  AtomicRequest request{.key = key_, .command = {}};
-  pb::AtomicStep& step = *request.command.add_steps();
-  step.set_kind(pb::AtomicStep::KEEP_SCRIPT);
+  StepsRequest request{.key = key_, .command = {}};
+  pb::Step& step = *request.command.add_steps();
+  step.set_kind(pb::Step::KEEP_SCRIPT);
   step.set_script(script);
   step.set_is_for_good(is_for_good);
   const auto on_added = [this, script = std::move(script), then = std::move(then)](Reply& reply) {
-    const auto* const done = std::get_if<AtomicReply>(&reply);
+    const auto* const done = std::get_if<StepsReply>(&reply);
     if (done == nullptr) return then(&std::get<ErrorReply>(reply));
     if (const std::string& refusal = done->outcome.steps(0).error(); !refusal.empty()) {
       const ErrorReply error{ErrorReply::kTooBig, refusal};
@@ -39,7 +39,7 @@ void ScriptCache::add(std::string script, bool is_for_good, Instant deadline, Th
 }
 
 void ScriptCache::flush(Then then) {
-  AtomicRequest request{.key = key_, .command = {}};
+  StepsRequest request{.key = key_, .command = {}};
   add_call(request.command, {"DEL", request.key});
   runtime_.inner.ask(std::move(request), {}, [this, then = std::move(then)](Reply& reply) {
     if (const auto* const error = std::get_if<ErrorReply>(&reply)) return then(error);

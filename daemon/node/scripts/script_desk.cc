@@ -15,15 +15,15 @@ namespace torc::node {
 namespace {
 
 // One that gets its text from the desk.
-bool is_script(const pb::AtomicStep& step) {
-  return step.kind() == pb::AtomicStep::SCRIPT && step.key().empty();
+bool is_script(const pb::Step& step) {
+  return step.kind() == pb::Step::SCRIPT && step.key().empty();
 }
 
-bool is_script_request(const pb::AtomicStep& step) {
-  return step.kind() == pb::AtomicStep::SCRIPT_REQUEST;
+bool is_script_request(const pb::Step& step) {
+  return step.kind() == pb::Step::SCRIPT_REQUEST;
 }
 
-bool is_eval(const pb::AtomicStep& step) {
+bool is_eval(const pb::Step& step) {
   return is_script(step) && !step.has_function();
 }
 
@@ -34,12 +34,12 @@ ErrorReply late_replicas() {
 }  // namespace
 
 bool ScriptDesk::prepare(RequestId& id, Request& request) {
-  pb::AtomicCommand* const command = command_of(request);
-  const auto is_for_desk = [](const pb::AtomicStep& step) {
+  pb::StepList* const command = command_of(request);
+  const auto is_for_desk = [](const pb::Step& step) {
     return is_script(step) || step.publishes() || is_script_request(step);
   };
   if (command == nullptr || std::ranges::none_of(command->steps(), is_for_desk)) return true;
-  const auto is_cached = [this](const pb::AtomicStep& step) {
+  const auto is_cached = [this](const pb::Step& step) {
     // What follows a change in its pipeline must not get its texts before that is made.
     if (!is_script(step)) return !is_script_request(step);
     return (step.has_function() ? libraries_.is_fresh() : cache_.is_fresh()) &&
@@ -51,15 +51,15 @@ bool ScriptDesk::prepare(RequestId& id, Request& request) {
   return true;
 }
 
-const std::string* ScriptDesk::text_of(const pb::AtomicStep& step) const {
+const std::string* ScriptDesk::text_of(const pb::Step& step) const {
   return step.has_function() ? libraries_.find(step.function()) : cache_.find(step.sha());
 }
 
-bool ScriptDesk::is_too_long(const pb::AtomicCommand& command) const {
+bool ScriptDesk::is_too_long(const pb::StepList& command) const {
   if (command.steps_size() == 1) return false;
   std::map<std::string_view, size_t> given;
   size_t bytes = 0;
-  for (const pb::AtomicStep& step : command.steps()) {
+  for (const pb::Step& step : command.steps()) {
     if (!is_script(step) && !step.has_script()) continue;
     size_t& text_bytes = given[step.sha()];
     const std::string* const text = step.has_script() ? &step.script() : text_of(step);
@@ -73,7 +73,7 @@ void ScriptDesk::wait(RequestId id, Request request) {
   const uint64_t number = ++last_number_;
   const Instant deadline = runtime_.now.at + request_timeout(*cluster_.view);
   Waiter& waiter = waiting_.emplace(number, Waiter{id, std::move(request), deadline}).first->second;
-  if (std::ranges::none_of(command_of(waiter.request)->steps(), &pb::AtomicStep::has_function))
+  if (std::ranges::none_of(command_of(waiter.request)->steps(), &pb::Step::has_function))
     return wait_for_scripts(number);
   // No function runs by a copy that is older than its request.
   waiter.timer = runtime_.inner.at(deadline, [this, number] { give_up(number, late_replicas()); });
@@ -93,12 +93,12 @@ void ScriptDesk::wait_for_scripts(uint64_t number) {
   cache_.refresh([this, number](const ErrorReply* error) { on_refreshed(number, error); });
 }
 
-bool ScriptDesk::complete(pb::AtomicCommand& command) const {
+bool ScriptDesk::complete(pb::StepList& command) const {
   if (is_too_long(command)) return true;                 // run() refuses it
   std::map<std::string_view, const std::string*> given;  // by earlier steps
   bool is_flushed = false;
   bool is_complete = true;
-  for (pb::AtomicStep& step : *command.mutable_steps()) {
+  for (pb::Step& step : *command.mutable_steps()) {
     if (flushes_scripts(step)) {
       given.clear();
       is_flushed = true;
@@ -120,7 +120,7 @@ void ScriptDesk::on_refreshed(uint64_t number, const ErrorReply* error) {
   if (error != nullptr) return run_waiter(number, error);
   // As in Redis, EVAL makes its script known.
   std::map<std::string, std::string> unknown;
-  for (const pb::AtomicStep& step : command_of(found->second.request)->steps()) {
+  for (const pb::Step& step : command_of(found->second.request)->steps()) {
     if (is_eval(step) && step.has_script() && cache_.find(step.sha()) == nullptr)
       unknown.emplace(step.sha(), step.script());
   }
@@ -193,7 +193,7 @@ void ScriptDesk::run(Waiter waiter) {
 
 InnerRequests::Then ScriptDesk::publishing_for(RequestId id) {
   return [this, id](Reply& reply) {
-    if (auto* const done = std::get_if<AtomicReply>(&reply)) {
+    if (auto* const done = std::get_if<StepsReply>(&reply)) {
       for (pb::Publication& publication : *done->outcome.mutable_publications()) {
         const auto sent = std::make_shared<const pb::Publication>(std::move(publication));
         const int64_t receivers = broker_.publish(sent);

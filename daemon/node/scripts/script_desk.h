@@ -40,10 +40,10 @@ class ScriptDesk {
   };
 
   // By the copies, whether they count or not; or null.
-  const std::string* text_of(const pb::AtomicStep& step) const;
+  const std::string* text_of(const pb::Step& step) const;
   void wait_for_scripts(uint64_t number);
   // Gives the steps their texts. False: some are not known.
-  bool complete(pb::AtomicCommand& command) const;
+  bool complete(pb::StepList& command) const;
   // Makes it known to the cluster, if it compiles. `then` is told of the error, or else why not.
   using Added = std::function<void(const ErrorReply* error, const std::string& flaw)>;
   void add(std::string script, bool is_for_good, Instant deadline, Added then);
@@ -54,7 +54,7 @@ class ScriptDesk {
   void run(Waiter waiter);
   InnerRequests::Then publishing_for(RequestId id);
   // A short digest can stand for a long text.
-  bool is_too_long(const pb::AtomicCommand& command) const;
+  bool is_too_long(const pb::StepList& command) const;
 
   Runtime& runtime_;
   const ClusterState& cluster_;

@@ -63,10 +63,10 @@ void Sentinel::look(Fitness fitness) {
     return;
   }
   if (!before.is_in_touch) {
-    settles_at_ = now + kSettleTime;
-    runtime_.deadlines.set(settles_at_, *this, 0);
+    trusts_at_ = now + kTrustDelay;
+    runtime_.deadlines.set(trusts_at_, *this, 0);
   }
-  trusts_view_ = trusts_view_ || now >= settles_at_ || hears_all();
+  trusts_view_ = trusts_view_ || now >= trusts_at_ || hears_all();
   if (hosts_.empty()) return;
   const std::vector<Candidate> all = candidates();
   for (auto& [address, host] : hosts_) {

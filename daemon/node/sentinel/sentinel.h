@@ -17,7 +17,7 @@ namespace torc::node {
 class Sentinel final : public Part {
  public:
   // After a start or a cut, the members that live are heard again one by one, within this time.
-  static constexpr Duration kSettleTime = std::chrono::seconds(3);
+  static constexpr Duration kTrustDelay = std::chrono::seconds(3);
 
   struct Fitness {
     bool serves = false;       // /readyz
@@ -62,7 +62,7 @@ class Sentinel final : public Part {
   Fitness fitness_{};
   bool has_news_ = false;
   bool trusts_view_ = false;
-  Instant settles_at_{};
+  Instant trusts_at_{};
   std::map<Address, Host> hosts_;            // their ports are 0
   std::map<uint32_t, Address> subscribers_;  // by connection: its key in `hosts_`
 };

@@ -11,11 +11,11 @@ namespace torc::node {
 namespace {
 
 // As by Call::key_in().
-bool may_write_unnamed(const pb::AtomicStep& step) {
+bool may_write_unnamed(const pb::Step& step) {
   constexpr auto kNames =
       std::to_array<std::string_view>({"COPY", "GEORADIUS", "GEORADIUSBYMEMBER", "MOVE", "SORT"});
   if (step.is_read_only()) return false;
-  if (step.kind() != pb::AtomicStep::CALL) return true;
+  if (step.kind() != pb::Step::CALL) return true;
   const UnpackedWords words(step.value());
   return std::ranges::any_of(
       kNames, [&](std::string_view name) { return equals_word(words.arguments()[0], name); });
@@ -29,14 +29,14 @@ uint32_t Authors::slot_of(std::string_view key) {
 
 Authors::Claims Authors::begin(uint32_t connection, const Request& request, uint64_t now) {
   Claims claims;
-  const pb::AtomicCommand* const command = command_of(request);
+  const pb::StepList* const command = command_of(request);
   if (command != nullptr && only_reads(*command)) return claims;
   if (command != nullptr && std::ranges::any_of(command->steps(), may_write_unnamed))
     claims.push_back(kSlots);
   if (const auto* const put = std::get_if<PutRequest>(&request))
     claims.push_back(slot_of(put->key));
-  if (const auto* const atomic = std::get_if<AtomicRequest>(&request))
-    claims.push_back(slot_of(atomic->key));
+  if (const auto* const single = std::get_if<StepsRequest>(&request))
+    claims.push_back(slot_of(single->key));
   const auto* const blocking = std::get_if<BlockingRequest>(&request);
   if (const auto* const several =
           blocking != nullptr ? &blocking->attempt : std::get_if<TransactionRequest>(&request)) {

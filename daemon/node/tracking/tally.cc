@@ -23,7 +23,7 @@ bool Tally::add(const ClusterView& view, NodeId owner, const ChangeHead& change,
     return std::cmp_greater(std::popcount(count.holders), owners.size() / 2);
   };
   const std::pair version(uint64_t{change.hlc}, uint64_t{change.node});
-  if (change.stamp <= count.settled_stamp || (version == count.version && has_majority()))
+  if (change.stamp <= count.majority_stamp || (version == count.version && has_majority()))
     return false;
   count.author = !count.is_untold || count.author == author ? author : 0;
   count.is_untold = true;
@@ -35,7 +35,7 @@ bool Tally::add(const ClusterView& view, NodeId owner, const ChangeHead& change,
   if (std::exchange(count.version, version) != version) count.holders = 0;
   count.holders |= 1U << (place - owners.begin());
   if (!has_majority()) return true;
-  if (change.stamp != kUnorderedStamp) count.settled_stamp = change.stamp;
+  if (change.stamp != kUnorderedStamp) count.majority_stamp = change.stamp;
   count.is_untold = false;
   tell_(key, count.author);
   return true;

@@ -32,7 +32,7 @@ class Tally {
   static constexpr size_t kCountBytes = 128;
 
   struct Count {
-    uint64_t settled_stamp = 0;               // a majority holds it
+    uint64_t majority_stamp = 0;              // a majority holds it
     std::pair<uint64_t, uint64_t> version{};  // the newest
     uint32_t holders = 0;                     // of that: bits by their places among the owners
     uint32_t author = 0;

@@ -13,12 +13,12 @@ namespace {
 std::vector<pb::UsedKey> take_used_keys(Reply& reply, std::string key, bool is_tracked,
                                         bool writes) {
   std::vector<pb::UsedKey> used;
-  if (auto* const done = std::get_if<AtomicReply>(&reply)) {
+  if (auto* const done = std::get_if<StepsReply>(&reply)) {
     for (pb::UsedKey& one : *done->outcome.mutable_used_keys()) used.push_back(std::move(one));
     done->outcome.clear_used_keys();
     return used;
   }
-  const auto* const read = std::get_if<GetReply>(&reply);
+  const auto* const read = std::get_if<RecordReply>(&reply);
   const bool is_causal = std::holds_alternative<CausalReply>(reply);
   if (read == nullptr && !is_causal && !std::holds_alternative<PutReply>(reply)) return used;
   pb::UsedKey& one = used.emplace_back();
@@ -100,9 +100,9 @@ void Tracker::answer_starting() {
 // ---- Their requests
 
 void Tracker::on_request(RequestId id, Request& request) {
-  const auto* const get = std::get_if<GetRequest>(&request);
+  const auto* const get = std::get_if<RecordRequest>(&request);
   const auto* const put = std::get_if<PutRequest>(&request);
-  pb::AtomicCommand* const command = command_of(request);
+  pb::StepList* const command = command_of(request);
   if (get == nullptr && put == nullptr && command == nullptr) return;
   // Any client may fill the cache of one in mode BCAST, which has to be told of the expiry.
   const bool is_followed = !listeners_.empty() || clients_.contains(connection_of(id));

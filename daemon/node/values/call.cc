@@ -10,7 +10,7 @@
 
 namespace torc::node {
 
-size_t root_bytes_of(const AtomicState& state) {
+size_t root_bytes_of(const KeyState& state) {
   if (!state.value) return 0;
   return state.value->size() + (state.layers != nullptr ? state.layers->total_bytes : 0);
 }
@@ -102,7 +102,7 @@ Key& Call::find_key(Database database, size_t i) {
 }
 
 std::string_view Call::value(size_t i, ValueType type) {
-  const AtomicState& state = key(i).state;
+  const KeyState& state = key(i).state;
   if (!state.value) return {};
   if (state.type == type) return *state.value;
   fail(wrong_type_error(state.type));
@@ -142,7 +142,7 @@ void Call::replace(size_t i, ValueType type, CollectionWriter collection) {
   if (!is_void()) key(i).state.expires_at_ms = 0;
 }
 
-void Call::put(Key& written, AtomicState state) {
+void Call::put(Key& written, KeyState state) {
   if (written.state.type == ValueType::kCausal && state.value && state.type != ValueType::kCausal)
     fail(kOverwritesCausalKey);
   if (is_void()) return;
@@ -162,7 +162,7 @@ void Call::copy(size_t from, Key& to) {
   to.was_there = false;  // Valkey calls it new in any case
 }
 
-void Call::check_copy(const AtomicState& state) {
+void Call::check_copy(const KeyState& state) {
   if (storage::is_collection(state.type) && storage::generation_of(*state.value) != 0 &&
       root_bytes_of(state) > storage::kRootBytesMax) {
     fail(
@@ -185,7 +185,7 @@ void Call::add_events(Key& changed, std::string_view event) {
 
 void Call::expect_listing(uint64_t bytes_min, uint64_t likely_bytes) {
   if (is_void()) return;
-  if (caller_.step == nullptr || caller_.step->kind() != pb::AtomicStep::CALL) {
+  if (caller_.step == nullptr || caller_.step->kind() != pb::Step::CALL) {
     if (bytes_min > keyspace.room) fail(kTooMuch);
     return;
   }

@@ -31,17 +31,17 @@ constexpr size_t kHeldElementsMax = 2'000'000;
 constexpr size_t kMadeBytesMax = 128 << 20;
 
 // Of the value, with its layers.
-size_t root_bytes_of(const AtomicState& state);
+size_t root_bytes_of(const KeyState& state);
 
 struct Caller {
   Protocol protocol = Protocol::kResp2;
   bool may_read = true;
-  uint64_t random = 0;                   // the state of next_random()
-  const pb::AtomicStep* step = nullptr;  // tells which keys it may use; null: all
+  uint64_t random = 0;             // the state of next_random()
+  const pb::Step* step = nullptr;  // tells which keys it may use; null: all
   Database database = 0;
   bool is_tracked = false;  // its client may cache what it reads
 
-  static Caller of(const pb::AtomicStep& step) {
+  static Caller of(const pb::Step& step) {
     return {step.is_resp3() ? Protocol::kResp3 : Protocol::kResp2,
             !step.denies_read(),
             step.seed(),
@@ -116,12 +116,12 @@ class Call {
   void store(size_t i, ValueType type, const Elements& elements);
   // The same for a key of any type, which loses its expiry.
   void replace(size_t i, ValueType type, CollectionWriter collection);
-  void put(size_t i, AtomicState state) { put(key(i), std::move(state)); }
-  void put(Key& written, AtomicState state);
+  void put(size_t i, KeyState state) { put(key(i), std::move(state)); }
+  void put(Key& written, KeyState state);
   // With its expiry. It reads no page, whatever the size.
   void copy(size_t from, Key& to);
   // Of a key whose pages are still another's. Fails if its root could be stored only by new pages.
-  void check_copy(const AtomicState& state);
+  void check_copy(const KeyState& state);
 
   // ---- Keyspace notifications (key_events.h), after the change
 

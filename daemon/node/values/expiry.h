@@ -17,7 +17,7 @@ struct Expiry {
   std::optional<int64_t> at_ms{};  // since the Unix epoch
 
   bool is_never() const { return !in_ms && !at_ms; }
-  // As AtomicState::expires_at_ms.
+  // As KeyState::expires_at_ms.
   uint64_t time_in(const Keyspace& keyspace) const;
 };
 

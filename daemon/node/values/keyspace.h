@@ -46,14 +46,14 @@ constexpr uint64_t kBytesPerWork = 32;      // that are copied
 constexpr uint64_t kWorkPerScriptByte = 8;  // to compile it
 
 // What the steps see of a key, and leave behind.
-struct AtomicState {
+struct KeyState {
   std::optional<std::string> value{};  // none: there is no such key
   uint64_t expires_at_ms = 0;          // since the Unix epoch; 0: never, or there is no value
   ValueType type = ValueType::kString;
   // Only while steps run: the rest of a root, of which `value` then has just the header.
   storage::tree::Layers layers{};
 
-  bool operator==(const AtomicState&) const = default;
+  bool operator==(const KeyState&) const = default;
 };
 
 inline const char* wrong_type_error(ValueType found) {
@@ -62,7 +62,7 @@ inline const char* wrong_type_error(ValueType found) {
 
 struct Key {
   std::string_view name{};
-  AtomicState state{};
+  KeyState state{};
   bool is_written = false;   // be it the value that was there
   bool was_there = false;    // at its last event; only while there are any (Call::notify)
   uint64_t new_entries = 0;  // of a stream: about so many are left for a blocked reader
@@ -81,7 +81,7 @@ struct Key {
   std::string_view key_of_pages() const { return copied_from.value_or(name); }
 };
 
-using Guess = std::function<AtomicState(std::string_view key)>;
+using Guess = std::function<KeyState(std::string_view key)>;
 
 struct Keyspace {
   // By name. A single one needs none: the steps of its batch name no other.
@@ -102,7 +102,7 @@ struct Keyspace {
   int64_t root_growth_bytes = 0;   // of all large collections
   std::vector<pb::Publication> publications{};
   EventList notified{};
-  std::string retry_words{};             // as in pb::AtomicOutcome
+  std::string retry_words{};             // as in pb::StepListOutcome
   storage::PageSource* pages = nullptr;  // null: every page is lacking
   storage::TreeLimits limits{};
   // A command has lacked a page, and has failed. What has come of the steps is void.

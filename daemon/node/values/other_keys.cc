@@ -13,7 +13,7 @@ std::string reach_key(Database database, std::string_view name, const Caller& ca
                       Keyspace& keyspace) {
   if (storage::is_reserved(name)) return kReservedKey;
   if (name.size() > kKeyBytesMax) return "TOOBIG " + long_key_error().message;
-  if (const pb::AtomicStep* const step = caller.step; step != nullptr && step->denies_channels()) {
+  if (const pb::Step* const step = caller.step; step != nullptr && step->denies_channels()) {
     std::vector<Glob> patterns;
     for (const std::string& pattern : step->key_patterns()) patterns.emplace_back(pattern);
     if (!any_matches(patterns, name, keyspace.work))

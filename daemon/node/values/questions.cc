@@ -34,7 +34,7 @@ const Answer* ask(Call& call, Request question, uint64_t round = 0) {
 }
 
 VisibleKeys visible_keys(Call& call) {
-  const pb::AtomicStep* const step = call.caller().step;
+  const pb::Step* const step = call.caller().step;
   if (step == nullptr || !step->denies_channels()) return nullptr;
   auto patterns = std::make_shared<std::vector<Glob>>();
   for (const std::string& pattern : step->key_patterns()) patterns->emplace_back(pattern);

@@ -16,7 +16,7 @@ constexpr char kEvaluated = 'E';
 
 }  // namespace
 
-pb::StepOutcome keep_script(const pb::AtomicStep& step, Key& key) {
+pb::StepOutcome keep_script(const pb::Step& step, Key& key) {
   pb::StepOutcome outcome;
   storage::Elements entries =
       storage::script_entries_in(key.state.value ? *key.state.value : std::string_view());

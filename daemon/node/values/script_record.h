@@ -19,7 +19,7 @@ constexpr const char* kTooManyFunctions =
     "TOOBIG there can be 10000 functions, and a library's names and descriptions can have 1 MiB";
 
 // The step KEEP_SCRIPT.
-pb::StepOutcome keep_script(const pb::AtomicStep& step, Key& key);
+pb::StepOutcome keep_script(const pb::Step& step, Key& key);
 
 // SHA-1, in 40 small letters and digits.
 std::string sha_of(std::string_view text);

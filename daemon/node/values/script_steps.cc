@@ -18,7 +18,7 @@ using ScriptVerb = ScriptRequest::Verb;
 // The value of the step is a byte each for the verb, the change and WITHCODE, and then the words.
 constexpr size_t kScriptOptionBytes = 3;
 
-ScriptRequest script_request_in(const pb::AtomicStep& step) {
+ScriptRequest script_request_in(const pb::Step& step) {
   const std::string_view value = step.value();
   ScriptRequest request{.verb = static_cast<ScriptVerb>(value[0]),
                         .change = static_cast<pb::LibraryChange::Kind>(value[1]),
@@ -37,7 +37,7 @@ pb::StepOutcome script_error(std::string error) {
   return outcome;
 }
 
-pb::StepOutcome run_on_scripts(const ScriptRequest& request, const pb::AtomicStep& step, Key& key,
+pb::StepOutcome run_on_scripts(const ScriptRequest& request, const pb::Step& step, Key& key,
                                uint64_t& work) {
   pb::StepOutcome outcome;
   std::map<std::string, std::string> scripts;
@@ -90,11 +90,11 @@ std::string key_of(const ScriptRequest& request) {
   return is_about_libraries(request) ? storage::libraries_key() : storage::scripts_key();
 }
 
-AtomicRequest as_step(ScriptRequest request) {
-  AtomicRequest atomic{.key = key_of(request), .command = {}};
-  pb::AtomicStep& step = *atomic.command.add_steps();
-  step.set_kind(pb::AtomicStep::SCRIPT_REQUEST);
-  step.set_key(atomic.key);
+StepsRequest as_step(ScriptRequest request) {
+  StepsRequest single{.key = key_of(request), .command = {}};
+  pb::Step& step = *single.command.add_steps();
+  step.set_kind(pb::Step::SCRIPT_REQUEST);
+  step.set_key(single.key);
   step.set_is_resp3(request.protocol == Protocol::kResp3);
   step.set_is_read_only(request.only_reads());
   step.set_wants_value(request.only_reads());
@@ -109,15 +109,15 @@ AtomicRequest as_step(ScriptRequest request) {
   const std::string options{static_cast<char>(request.verb), static_cast<char>(request.change),
                             static_cast<char>(request.with_code)};
   step.set_value(options + words.take());
-  return atomic;
+  return single;
 }
 
-bool flushes_scripts(const pb::AtomicStep& step) {
-  return step.kind() == pb::AtomicStep::SCRIPT_REQUEST &&
+bool flushes_scripts(const pb::Step& step) {
+  return step.kind() == pb::Step::SCRIPT_REQUEST &&
          static_cast<ScriptVerb>(step.value().front()) == ScriptVerb::kFlush;
 }
 
-pb::StepOutcome run_script_request(const pb::AtomicStep& step, Key& key, Keyspace& keyspace) {
+pb::StepOutcome run_script_request(const pb::Step& step, Key& key, Keyspace& keyspace) {
   // To compile, or to go through all that is stored, can take long.
   keyspace.is_cut_short |= keyspace.is_hurried;
   if (keyspace.is_cut_short) return {};
@@ -131,9 +131,9 @@ pb::StepOutcome run_script_request(const pb::AtomicStep& step, Key& key, Keyspac
   return outcome;
 }
 
-pb::StepOutcome run_function_in(const pb::AtomicStep& step, const Key& key, Keyspace& keyspace) {
+pb::StepOutcome run_function_in(const pb::Step& step, const Key& key, Keyspace& keyspace) {
   keyspace.work += work_to_parse(key);
-  pb::AtomicStep call = step;
+  pb::Step call = step;
   call.clear_script();
   const pb::Libraries libraries = libraries_in(key);
   for (const pb::Library& library : libraries.all()) {

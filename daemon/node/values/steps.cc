@@ -25,8 +25,8 @@ namespace {
 // That a transaction may do beside kAllWorkMax: as much as a command on a flat collection can take.
 constexpr uint64_t kWorkPerStep = 10'000;
 
-pb::AtomicOutcome all_aborted(const pb::AtomicCommand& command, const std::string& error) {
-  pb::AtomicOutcome outcome;
+pb::StepListOutcome all_aborted(const pb::StepList& command, const std::string& error) {
+  pb::StepListOutcome outcome;
   for (int i = 0; i < command.steps_size(); ++i) {
     pb::StepOutcome& step = *outcome.add_steps();
     step.set_error(error);
@@ -35,11 +35,11 @@ pb::AtomicOutcome all_aborted(const pb::AtomicCommand& command, const std::strin
   return outcome;
 }
 
-bool runs_commands(const pb::AtomicStep& step) {
-  return step.kind() == pb::AtomicStep::CALL || step.kind() == pb::AtomicStep::SCRIPT;
+bool runs_commands(const pb::Step& step) {
+  return step.kind() == pb::Step::CALL || step.kind() == pb::Step::SCRIPT;
 }
 
-pb::StepOutcome run_call_step(const pb::AtomicStep& step, Keyspace& keyspace) {
+pb::StepOutcome run_call_step(const pb::Step& step, Keyspace& keyspace) {
   const UnpackedWords words(step.value());
   const Arguments arguments = words.arguments();
   const ValueCommand* command = arguments.size() > 0 ? find_value_command(arguments[0]) : nullptr;
@@ -57,7 +57,7 @@ pb::StepOutcome run_call_step(const pb::AtomicStep& step, Keyspace& keyspace) {
   return outcome;
 }
 
-pb::StepOutcome restore(const pb::AtomicStep& step, Key& key, Keyspace& keyspace) {
+pb::StepOutcome restore(const pb::Step& step, Key& key, Keyspace& keyspace) {
   pb::StepOutcome outcome;
   if (key.state.type == ValueType::kCausal) {
     outcome.set_error(kOverwritesCausalKey);
@@ -90,21 +90,18 @@ pb::StepOutcome restore(const pb::AtomicStep& step, Key& key, Keyspace& keyspace
   return outcome;
 }
 
-pb::StepOutcome run_step(const pb::AtomicStep& step, Keyspace& keyspace) {
-  if (step.kind() == pb::AtomicStep::CALL) return run_call_step(step, keyspace);
-  if (step.key().empty() && step.kind() == pb::AtomicStep::SCRIPT)
-    return run_script(step, keyspace);
+pb::StepOutcome run_step(const pb::Step& step, Keyspace& keyspace) {
+  if (step.kind() == pb::Step::CALL) return run_call_step(step, keyspace);
+  if (step.key().empty() && step.kind() == pb::Step::SCRIPT) return run_script(step, keyspace);
   Key* const key = keyspace.find(step.key());
   assert(key != nullptr);
-  if (step.kind() == pb::AtomicStep::SCRIPT) return run_function_in(step, *key, keyspace);
-  if (step.kind() == pb::AtomicStep::SCRIPT_REQUEST)
-    return run_script_request(step, *key, keyspace);
-  if (step.kind() == pb::AtomicStep::CHANGE_LIBRARIES) return change_libraries(step.value(), *key);
-  return step.kind() == pb::AtomicStep::RESTORE ? restore(step, *key, keyspace)
-                                                : keep_script(step, *key);
+  if (step.kind() == pb::Step::SCRIPT) return run_function_in(step, *key, keyspace);
+  if (step.kind() == pb::Step::SCRIPT_REQUEST) return run_script_request(step, *key, keyspace);
+  if (step.kind() == pb::Step::CHANGE_LIBRARIES) return change_libraries(step.value(), *key);
+  return step.kind() == pb::Step::RESTORE ? restore(step, *key, keyspace) : keep_script(step, *key);
 }
 
-void list_if_used(Key& key, pb::AtomicOutcome& outcome) {
+void list_if_used(Key& key, pb::StepListOutcome& outcome) {
   if (!key.is_read && !key.is_written) return;
   pb::UsedKey& used = *outcome.add_used_keys();
   used.set_key(std::string(key.name));
@@ -112,11 +109,11 @@ void list_if_used(Key& key, pb::AtomicOutcome& outcome) {
   used.set_is_tracked(std::exchange(key.is_tracked, false));
   used.set_is_written(key.is_written);
   used.set_stamp(key.stamp);
-  if (const AtomicState& state = key.state; state.value)
+  if (const KeyState& state = key.state; state.value)
     used.set_expires_at_ms(storage::first_expiry(state.expires_at_ms, state.type, *state.value));
 }
 
-void merge_layers(AtomicState& state, Keyspace& keyspace) {
+void merge_layers(KeyState& state, Keyspace& keyspace) {
   if (state.layers == nullptr) return;
   state.value =
       storage::tree::OrderedMap({}, *state.value, nullptr, std::move(state.layers)).changed_root();
@@ -136,38 +133,36 @@ uint64_t take_supply(Key& key) {
 
 }  // namespace
 
-void add_call(pb::AtomicCommand& command, std::initializer_list<std::string_view> words) {
+void add_call(pb::StepList& command, std::initializer_list<std::string_view> words) {
   const ValueCommand* const row = find_value_command(*words.begin());
   assert(row != nullptr);
   CollectionWriter packed;
   packed.add(words);
-  pb::AtomicStep& step = *command.add_steps();
+  pb::Step& step = *command.add_steps();
   step.set_value(packed.take());
   step.set_is_read_only(!row->writes());
 }
 
-bool only_reads(const pb::AtomicCommand& command) {
-  return !command.steps().empty() &&
-         std::ranges::all_of(command.steps(), &pb::AtomicStep::is_read_only);
+bool only_reads(const pb::StepList& command) {
+  return !command.steps().empty() && std::ranges::all_of(command.steps(), &pb::Step::is_read_only);
 }
 
-bool takes_long(const pb::AtomicCommand& command, size_t value_bytes) {
-  for (const pb::AtomicStep& step : command.steps()) {
+bool takes_long(const pb::StepList& command, size_t value_bytes) {
+  for (const pb::Step& step : command.steps()) {
     // A collection that is restored may become a tree.
     constexpr size_t kQuickFlatBytesMax = 32 << 10;
-    if (step.kind() == pb::AtomicStep::RESTORE && step.value().size() > kQuickFlatBytesMax)
-      return true;
+    if (step.kind() == pb::Step::RESTORE && step.value().size() > kQuickFlatBytesMax) return true;
     value_bytes += step.value().size() + kWorkPerScriptByte * step.script().size();
   }
   return value_bytes > kQuickWorkMax && std::ranges::any_of(command.steps(), runs_commands);
 }
 
-bool has_script(const pb::AtomicCommand& command) {
-  return std::ranges::count(command.steps(), pb::AtomicStep::SCRIPT, &pb::AtomicStep::kind) > 0;
+bool has_script(const pb::StepList& command) {
+  return std::ranges::count(command.steps(), pb::Step::SCRIPT, &pb::Step::kind) > 0;
 }
 
-pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace) {
-  pb::AtomicOutcome outcome;
+pb::StepListOutcome apply(const pb::StepList& command, Keyspace& keyspace) {
+  pb::StepListOutcome outcome;
   const size_t bytes_max = keyspace.returned_bytes_max = command.returned_bytes_max();
   keyspace.lists_used_keys = command.lists_used_keys();
   for (Key& key : keyspace.notified.classes != 0 ? keyspace.keys : std::span<Key>())
@@ -181,7 +176,7 @@ pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace) {
     keyspace.notified.events.clear();
   };
   std::string abort_error;
-  for (const pb::AtomicStep& step : command.steps()) {
+  for (const pb::Step& step : command.steps()) {
     if (keyspace.work > kAllWorkMax + kWorkPerStep * outcome.steps_size()) {
       abort_error = kTooMuchWork;
       break;

@@ -70,10 +70,10 @@ void request_get(std::string_view key, node::Level level, Rendering rendering,
   if (!check_key(key, action)) return;
   action.kind = Action::Kind::kRequest;
   action.rendering = rendering;
-  action.request = node::GetRequest{.key = connection.stored_key(key),
-                                    .level = level,
-                                    .wanted = wanted,
-                                    .chain = {.is_tracked = connection.tracking.tracks_reads()}};
+  action.request = node::RecordRequest{.key = connection.stored_key(key),
+                                       .level = level,
+                                       .wanted = wanted,
+                                       .chain = {.is_tracked = connection.tracking.tracks_reads()}};
 }
 
 namespace handlers {

@@ -46,18 +46,18 @@ void queue_get(std::string_view key, bool with_expiry, Connection& connection, A
 // A PutRequest holds only strings, and no command on values stores a collection as it is encoded.
 void request_typed_set(node::PutRequest put, node::ValueType type, Action& action) {
   action.step = {.value_bytes = put.value.size(), .replaces = true};
-  node::AtomicRequest atomic{.key = std::move(put.key), .command = {}, .level = put.level};
+  node::StepsRequest single{.key = std::move(put.key), .command = {}, .level = put.level};
   // The end of that millisecond, as for a string. No other write has it.
   if (put.written_at_ms)
-    atomic.command.set_kept_hlc(storage::Hlc::from_ms(*put.written_at_ms + 1) - 1);
-  atomic.command.set_is_nx(put.is_nx);
-  pb::AtomicStep& step = *atomic.command.add_steps();
-  step.set_kind(pb::AtomicStep::RESTORE);
-  step.set_key(atomic.key);
+    single.command.set_kept_hlc(storage::Hlc::from_ms(*put.written_at_ms + 1) - 1);
+  single.command.set_is_nx(put.is_nx);
+  pb::Step& step = *single.command.add_steps();
+  step.set_kind(pb::Step::RESTORE);
+  step.set_key(single.key);
   step.set_value(std::move(put.value));
   step.set_type(std::to_underlying(type));
   if (put.expires_at_ms) step.set_expires_at_ms(*put.expires_at_ms);
-  request(std::move(atomic), Rendering::kKept, action);
+  request(std::move(single), Rendering::kKept, action);
 }
 
 std::optional<node::Level> level_named(std::string_view text, bool is_read, Action& action) {

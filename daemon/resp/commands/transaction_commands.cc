@@ -15,7 +15,7 @@ namespace {
 
 bool is_backdated(const node::Request& request) {
   const auto* const put = std::get_if<node::PutRequest>(&request);
-  const pb::AtomicCommand* const command = node::command_of(request);
+  const pb::StepList* const command = node::command_of(request);
   return (put != nullptr && put->written_at_ms) || (command != nullptr && command->kept_hlc() != 0);
 }
 
@@ -37,7 +37,7 @@ void use_stored_code(const Transaction& transaction, Action& action) {
     if (asked->only_reads() && !transaction.keys.contains(node::key_of(*asked))) return;
     action.is_audited = is_audited(action.request);
     action.request = node::as_step(std::move(*asked));
-  } else if (pb::AtomicCommand* const command = node::command_of(action.request);
+  } else if (pb::StepList* const command = node::command_of(action.request);
              command != nullptr && command->steps(0).has_function() &&
              transaction.keys.contains(storage::libraries_key())) {
     command->mutable_steps(0)->set_key(storage::libraries_key());

@@ -65,21 +65,21 @@ std::optional<CommandKeys> checked_keys(const Command& command, const Arguments&
 }
 
 // Asks for one step on these keys, and returns it with what it has to know of its client.
-pb::AtomicStep& request_step(const CommandKeys& keys, std::string words, bool is_read_only,
-                             node::Level level, Connection& connection, Action& action) {
+pb::Step& request_step(const CommandKeys& keys, std::string words, bool is_read_only,
+                       node::Level level, Connection& connection, Action& action) {
   action.kind = Action::Kind::kRequest;
   action.rendering = Rendering::kReply;
   if (is_read_only) level = {};
   if (keys.only) {
-    action.request = node::AtomicRequest{connection.stored_key(*keys.only), {}, level};
+    action.request = node::StepsRequest{connection.stored_key(*keys.only), {}, level};
   } else {
     node::TransactionRequest transaction{.keys = {}, .command = {}, .level = level};
     for (const std::string_view key : keys.others)
       transaction.keys.push_back({connection.stored_key(key), !action.step.replaces});
     action.request = std::move(transaction);
   }
-  pb::AtomicStep& step = add_call_step(*node::command_of(action.request), caller_of(connection),
-                                       std::move(words), is_read_only);
+  pb::Step& step = add_call_step(*node::command_of(action.request), caller_of(connection),
+                                 std::move(words), is_read_only);
   if (const User* const user = connection.user.get()) {
     step.set_denies_write(!user->may_write);
     step.set_denies_channels(!user->may_use_all());
@@ -132,8 +132,8 @@ void request_blocking(const node::Blocking& blocking, const Arguments& arguments
                           action);
   node::BlockingRequest request{
       .attempt = {}, .keys = {}, .line = blocking.line, .timeout_ms = blocking.timeout_ms};
-  if (auto* const atomic = std::get_if<node::AtomicRequest>(&action.request)) {
-    request.attempt = {{{std::move(atomic->key)}}, std::move(atomic->command), atomic->level};
+  if (auto* const single = std::get_if<node::StepsRequest>(&action.request)) {
+    request.attempt = {{{std::move(single->key)}}, std::move(single->command), single->level};
   } else {
     request.attempt = std::get<node::TransactionRequest>(std::move(action.request));
   }
@@ -170,14 +170,14 @@ void request_command(const Command& command, const Arguments& arguments, node::L
   if (is_single_read && !needs_node(command))
     return request_read(command, arguments, *keys->only, connection, action);
   const bool writes = command.writes() && !reads;
-  pb::AtomicStep& step =
+  pb::Step& step =
       request_step(*keys, node::pack_words(arguments), !writes, write_level, connection, action);
   step.set_wants_value(reads || outlook.has_large_reply);
   step.set_publishes(command.publishes());
   if (is_alone && outlook.blocking)
     return request_blocking(*outlook.blocking, arguments, connection, action);
   if (!is_single_read) return;
-  auto& read = std::get<node::AtomicRequest>(action.request);
+  auto& read = std::get<node::StepsRequest>(action.request);
   read.level = connection.read_level;
   read.is_single_read = true;
 }
@@ -236,9 +236,9 @@ void eval(const Arguments& arguments, Connection& connection, Action& action) {
   if (!check_words(arguments, 0, action)) return;
   const auto keys = checked_keys(command, arguments, action);
   if (!keys) return;
-  pb::AtomicStep& step = request_step(*keys, node::pack_words(arguments, 2), command.reads(),
-                                      connection.write_level, connection, action);
-  step.set_kind(pb::AtomicStep::SCRIPT);
+  pb::Step& step = request_step(*keys, node::pack_words(arguments, 2), command.reads(),
+                                connection.write_level, connection, action);
+  step.set_kind(pb::Step::SCRIPT);
   step.set_wants_value(true);
   if (is_function) return step.set_function(lower_case(arguments[1]));
   step.set_sha(has_sha ? lower_case(arguments[1]) : node::sha_of(arguments[1]));

@@ -305,8 +305,8 @@ class DataEnv : public Env,
   Coordinator coordinator{runtime,      context.cluster, context.time, context.health,
                           context.disk, clock,           expiry,       links,
                           redialer,     stand_ins,       *this,        *this};
-  Pages pages{runtime, context.cluster, context.time, expiry, links, redialer, *this};
-  Healer healer{runtime, coordinator, pages, stand_ins};
+  RangeFetcher ranges{runtime, context.cluster, context.time, expiry, links, redialer, *this};
+  Healer healer{runtime, coordinator, ranges, stand_ins};
   LeftoverCollector leftovers{runtime, context.cluster, healer};
   storage::MemoryEngine engine;
   std::vector<Sent> sent;  // with what n1 tells itself, unless that is of a batch

@@ -43,7 +43,7 @@ struct Cluster : NodeHarness {
         if (const RoundId round = entry.head.round; round < 1000) answers[round] = std::move(entry);
       }
     };
-    daemon(2).node->on_command(++sent, GetRequest{"other", {.kind = Level::kAll}}, now());
+    daemon(2).node->on_command(++sent, RecordRequest{"other", {.kind = Level::kAll}}, now());
     run(seconds(1));
     on_the_way = {};
     REQUIRE(is_sent);
@@ -53,9 +53,10 @@ struct Cluster : NodeHarness {
 
   // Its value, or the error.
   std::string read(uint32_t number, Level level = {}) {
-    const Reply reply = ask(number, GetRequest{"k", level});
+    const Reply reply = ask(number, RecordRequest{"k", level});
     const auto* const error = std::get_if<ErrorReply>(&reply);
-    return error != nullptr ? "-" + error->message : std::string(std::get<GetReply>(reply).value());
+    return error != nullptr ? "-" + error->message
+                            : std::string(std::get<RecordReply>(reply).value());
   }
   bool writes(std::string value, Level level = {}) {
     PutRequest request;
@@ -108,7 +109,7 @@ TEST_CASE("hostile: more requests of every kind than a daemon takes are answered
     cluster.send(StatusRequest{});
     cluster.send(RingRequest{});
     cluster.send(OwnersRequest{"k"});
-    cluster.send(GetRequest{"k", {.kind = Level::kCount, .count = 200}});
+    cluster.send(RecordRequest{"k", {.kind = Level::kCount, .count = 200}});
     cluster.send(deletion("k"));
   }
   cluster.run(seconds(10));
@@ -143,7 +144,7 @@ TEST_CASE("hostile: no time of a stranger or a single member decides when keys e
     put.key = "k";
     put.expires_in_ms = 10'000;
     REQUIRE(std::holds_alternative<PutReply>(cluster.ask(1, put)));
-    return std::get<GetReply>(cluster.ask(1, GetRequest{"k", {}})).expires_at_ms > later;
+    return std::get<RecordReply>(cluster.ask(1, RecordRequest{"k", {}})).expires_at_ms > later;
   };
   pb::Envelope stranger = gossip[3];
   stranger.set_from(stranger.from() + 1);
@@ -169,7 +170,7 @@ TEST_CASE("hostile: large commands on one key, through all daemons at once") {
     int seen = 0;
     for (RequestId id = first; id < next; ++id) {
       for (uint32_t number = 1; number <= 3; ++number) {
-        const auto* done = std::get_if<AtomicReply>(&cluster.daemon(number).answers.at(id));
+        const auto* done = std::get_if<StepsReply>(&cluster.daemon(number).answers.at(id));
         REQUIRE(done != nullptr);
         seen += done->outcome.steps(0).value().contains(value);
       }
@@ -188,10 +189,10 @@ TEST_CASE("hostile: the largest value fits beside what its key remembers of earl
   }
   const std::string value(kValueBytesMax, 'v');
   const Reply written = cluster.ask(1, sim::call_request({"GETSET", "k", value}));
-  REQUIRE(std::holds_alternative<AtomicReply>(written));
-  const Reply read = cluster.ask(2, GetRequest{"k", {}});
-  REQUIRE(std::holds_alternative<GetReply>(read));
-  CHECK(std::get<GetReply>(read).value() == value);
+  REQUIRE(std::holds_alternative<StepsReply>(written));
+  const Reply read = cluster.ask(2, RecordRequest{"k", {}});
+  REQUIRE(std::holds_alternative<RecordReply>(read));
+  CHECK(std::get<RecordReply>(read).value() == value);
 }
 
 TEST_CASE("hostile: a batch is served up to its first entry that cannot be one") {
@@ -239,7 +240,8 @@ TEST_CASE("hostile: a record that cannot be one is not stored, and the batch goe
   Cluster cluster;
   REQUIRE(cluster.writes("v", kAll));
   const std::string endless = storage::encode({.version = {UINT64_MAX, {9}}, .value = "forged"});
-  for (const Verb verb : {Verb::kStore, Verb::kIntend, Verb::kSettle, Verb::kWeak, Verb::kRepair}) {
+  for (const Verb verb :
+       {Verb::kStore, Verb::kIntend, Verb::kRewrite, Verb::kWeak, Verb::kRepair}) {
     for (const std::string& record :
          {std::string(), std::string(40, '\xff'), later_record(cluster).substr(0, 5), endless}) {
       const auto answers = cluster.forge(store_entry(1, verb, record) + read_entry(2));
@@ -312,13 +314,13 @@ TEST_CASE("hostile: an answer that cannot be one counts for no majority") {
       message.mutable_batch_reply()->set_entries(entries);
     };
     const auto appends = [&] {
-      return std::holds_alternative<AtomicReply>(
+      return std::holds_alternative<StepsReply>(
           cluster.ask(1, sim::call_request({"APPEND", "k", "+"})));
     };
-    const GetRequest limited{.key = "k", .level = {}, .bytes_max = kSmallBytesMax};
+    const RecordRequest limited{.key = "k", .level = {}, .bytes_max = kSmallBytesMax};
     for (const uint32_t one : {2, 3}) {
       faulty = {one};
-      CHECK(std::holds_alternative<GetReply>(cluster.ask(1, limited)));
+      CHECK(std::holds_alternative<RecordReply>(cluster.ask(1, limited)));
       CHECK(appends());
     }
     faulty = {2, 3};

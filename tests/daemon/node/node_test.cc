@@ -20,8 +20,8 @@ PutRequest put(std::string key, std::string value) {
   return request;
 }
 
-GetRequest get(std::string key) {
-  GetRequest request;
+RecordRequest get(std::string key) {
+  RecordRequest request;
   request.key = std::move(key);
   return request;
 }
@@ -40,7 +40,7 @@ struct Cluster : NodeHarness {
 };
 
 bool holds(const Reply& reply, std::string_view value) {
-  const auto* got = std::get_if<GetReply>(&reply);
+  const auto* got = std::get_if<RecordReply>(&reply);
   return got != nullptr && got->found && got->value() == value;
 }
 

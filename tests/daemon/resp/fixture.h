@@ -83,7 +83,7 @@ struct FakeNode : SessionEnv {
 
   node::Reply run_in_chain(const node::Request& request) {
     if (node::chain_of(request) == nullptr) return execute(request);
-    if (chain_left > 0 || node::is_one_of<node::GetRequest>(request)) {
+    if (chain_left > 0 || node::is_one_of<node::RecordRequest>(request)) {
       node::Reply reply = execute(request);
       if (std::holds_alternative<node::LargeReply>(reply)) {
         chain_left = 0;
@@ -103,23 +103,23 @@ struct FakeNode : SessionEnv {
   }
 
   node::Reply execute(const node::Request& request) {
-    if (const auto* get = std::get_if<node::GetRequest>(&request)) {
+    if (const auto* get = std::get_if<node::RecordRequest>(&request)) {
       if (broken.contains(get->key)) return broken[get->key];
       const auto found = store.find(get->key);
       if (get->wanted == node::ValueKind::kCausal) {
         if (found == store.end()) return node::CausalReply{};
         return node::CausalReply{"context", {found->second.value}};
       }
-      if (found == store.end()) return node::GetReply{};
+      if (found == store.end()) return node::RecordReply{};
       const size_t bytes = 4 + found->second.value.size();
       if (bytes > get->bytes_max) return node::LargeReply{bytes};
-      return node::GetReply{.found = true,
-                            .record = "head" + found->second.value,
-                            .value_offset = 4,
-                            .expires_at_ms = found->second.expires_at_ms,
-                            .now_ms = now_ms,
-                            .version = {found->second.version, NodeId{1}},
-                            .changed = found->second.version};
+      return node::RecordReply{.found = true,
+                               .record = "head" + found->second.value,
+                               .value_offset = 4,
+                               .expires_at_ms = found->second.expires_at_ms,
+                               .now_ms = now_ms,
+                               .version = {found->second.version, NodeId{1}},
+                               .changed = found->second.version};
     }
     if (const auto* put = std::get_if<node::PutRequest>(&request)) {
       if (broken.contains(put->key)) return broken[put->key];
@@ -139,11 +139,11 @@ struct FakeNode : SessionEnv {
       if (!put->values.empty()) store[put->key] = {put->values.back(), 0, ++version};
       return node::PutReply{existed};
     }
-    if (const auto* atomic = std::get_if<node::AtomicRequest>(&request)) {
-      if (broken.contains(atomic->key)) return broken[atomic->key];
-      pb::AtomicOutcome outcome = execute(atomic->key, atomic->command);
+    if (const auto* single = std::get_if<node::StepsRequest>(&request)) {
+      if (broken.contains(single->key)) return broken[single->key];
+      pb::StepListOutcome outcome = execute(single->key, single->command);
       if (outcome.refused_bytes() > 0) return node::LargeReply{outcome.refused_bytes()};
-      return node::AtomicReply{std::move(outcome)};
+      return node::StepsReply{std::move(outcome)};
     }
     if (const auto* transaction = std::get_if<node::TransactionRequest>(&request))
       return transact(*transaction);
@@ -171,15 +171,15 @@ struct FakeNode : SessionEnv {
     return node::TextReply{"# Server\r\ntorc_version:1\r\n"};
   }
 
-  pb::AtomicOutcome execute(const std::string& key, const pb::AtomicCommand& command) {
+  pb::StepListOutcome execute(const std::string& key, const pb::StepList& command) {
     const auto found = store.find(key);
     const Stored before = found == store.end() ? Stored{} : found->second;
-    pb::AtomicOutcome outcome;
+    pb::StepListOutcome outcome;
     if (command.is_watched() && command.watched_hlc() != before.version) {
       outcome.set_is_changed(true);
       return outcome;
     }
-    node::AtomicState state;
+    node::KeyState state;
     if (found != store.end()) {
       state = {before.value, static_cast<uint64_t>(before.expires_at_ms)};
     }
@@ -198,7 +198,7 @@ struct FakeNode : SessionEnv {
     if (request.keys.size() > transaction_keys_max)
       return node::ErrorReply{node::ErrorReply::kTooBig, "too many"};
     std::vector<node::Key> keys;
-    pb::AtomicOutcome outcome;
+    pb::StepListOutcome outcome;
     for (const auto& key : request.keys) {
       if (broken.contains(key.name)) return broken[key.name];
       const auto found = store.find(key.name);
@@ -210,7 +210,7 @@ struct FakeNode : SessionEnv {
       keys.back().state = {key.needs_value ? found->second.value : "",
                            static_cast<uint64_t>(found->second.expires_at_ms)};
     }
-    if (outcome.is_changed()) return node::AtomicReply{std::move(outcome)};
+    if (outcome.is_changed()) return node::StepsReply{std::move(outcome)};
     node::Keyspace keyspace{.keys = keys, .now_ms = static_cast<uint64_t>(now_ms)};
     outcome = node::apply(request.command, keyspace);
     if (outcome.refused_bytes() > 0) return node::LargeReply{outcome.refused_bytes()};
@@ -223,7 +223,7 @@ struct FakeNode : SessionEnv {
                                     ++version};
       }
     }
-    return node::AtomicReply{std::move(outcome)};
+    return node::StepsReply{std::move(outcome)};
   }
 
   int64_t now_ms = 1'000'000;

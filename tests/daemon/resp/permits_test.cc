@@ -12,7 +12,7 @@ namespace {
 constexpr size_t kBytes = 200'000;
 
 size_t bytes_max_of(const FakeNode::Running& running) {
-  return std::get<node::GetRequest>(running.request).bytes_max;
+  return std::get<node::RecordRequest>(running.request).bytes_max;
 }
 
 // Its keys "0", "1", ... have large values.
@@ -69,7 +69,7 @@ TEST_CASE("permits: a connection gets them in the order of its answers") {
   reader.answer(0);
   for (const char* key : {"0", "1", "2"}) {
     REQUIRE(reader.node.running.size() == 1);
-    CHECK(std::get<node::GetRequest>(reader.node.running[0].request).key == key);
+    CHECK(std::get<node::RecordRequest>(reader.node.running[0].request).key == key);
     reader.answer(0);
     CHECK(reader.take().size() > kBytes);
   }

@@ -28,7 +28,7 @@ TEST_CASE(
                         command({"INCR", "k"}) + command({"GET", "k"}) + command({"EXEC"}) +
                         command({"GET", "k"}));
   CHECK(talk.node.running.size() == 1);  // the read waits for it
-  CHECK(std::get<node::AtomicRequest>(talk.node.running[0].request).command.steps_size() == 3);
+  CHECK(std::get<node::StepsRequest>(talk.node.running[0].request).command.steps_size() == 3);
   talk.answer_all();
   CHECK(talk.take() ==
         "+OK\r\n" + kQueued + kQueued + kQueued + "*3\r\n+OK\r\n:6\r\n$1\r\n6\r\n$1\r\n6\r\n");
@@ -121,7 +121,7 @@ TEST_CASE("transaction: it has the highest level of its writes") {
     CHECK(talk.say({"TORC.GET", "k", "LEVEL", "all"}) == kQueued);
     for (const auto level : levels) CHECK(talk.say({"TORC.DEL", "k", "LEVEL", level}) == kQueued);
     talk.session.on_bytes(command({"EXEC"}));
-    return std::get<node::AtomicRequest>(talk.node.running.at(0).request).level;
+    return std::get<node::StepsRequest>(talk.node.running.at(0).request).level;
   };
   CHECK(level_of({"one", "sloppy"}).kind == node::Level::kQuorum);
   CHECK(level_of({"3", "all", "one"}).kind == node::Level::kAll);
@@ -390,7 +390,7 @@ TEST_CASE("transaction: it has at most so many commands and bytes") {
   Talk talk;
   talk.say({"MULTI"});
   for (size_t i = 0; i < Transaction::kStepsMax; ++i) talk.say({"INCR", "k"});
-  CHECK(talk.session.waiting_bytes() >= Transaction::kStepsMax * sizeof(pb::AtomicStep));
+  CHECK(talk.session.waiting_bytes() >= Transaction::kStepsMax * sizeof(pb::Step));
   CHECK(talk.say({"INCR", "k"}) == too_big(": it has more than 100000 commands"));
   CHECK(talk.say({"INCR", "k"}) == kQueued);  // as after any error
   CHECK(talk.say({"EXEC"}) == discarded(": it has more than 100000 commands"));

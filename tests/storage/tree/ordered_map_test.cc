@@ -171,7 +171,7 @@ TEST_CASE("tree: a queue keeps few pages, deletes next to none, and gives its sp
           for (int pops = 0; pops < 2 && tree.model.size() > length; ++pops)
             tree.erase(map, tree.model.begin());
         });
-        tree.store.settle("k", tree.root);
+        tree.store.run_checkpoints("k", tree.root);
       }
     };
     pass(0, 4000, 500);
@@ -197,7 +197,7 @@ TEST_CASE("tree: a queue that has passed many elements costs what a new one does
           if (pushed >= kLength) map.erase(key_of(pushed - kLength), "job");
         }
       });
-      tree.store.settle("k", tree.root);
+      tree.store.run_checkpoints("k", tree.root);
     }
     return tree.store.written_bytes - before;
   };
@@ -223,7 +223,7 @@ TEST_CASE("tree: a large element has a page of its own, which is written once") 
       tree.put(map, key_of(i == 300 ? 501 : 2 * (random() % 500)),
                std::string(i == 300 ? kLarge : 5, 'v'));
     });
-    tree.store.settle("k", tree.root);
+    tree.store.run_checkpoints("k", tree.root);
     REQUIRE(tree.root.size() < 512);
   }
   CHECK(tree.store.written_bytes < 2 * kLarge);
@@ -252,7 +252,7 @@ TEST_CASE("tree: damage is a fault, and no crash") {
   };
   Tree tree(TreeLimits::tiny());
   for (const uint64_t first : {0, 1}) {
-    tree.store.settle("k", tree.root);
+    tree.store.run_checkpoints("k", tree.root);
     tree.change([&](OrderedMap& map) {
       for (uint64_t i = first; i < 24; i += 2) tree.put(map, key_of(i), "e");
     });
@@ -297,7 +297,7 @@ TEST_CASE("tree: the encoding does not change unnoticed") {
   for (int i = 0; i < 12; ++i) flat.add(i - 1.5, "m" + std::to_string(i));
   std::string root = *root_of(ValueType::kSortedSet, flat.take(), TreeLimits::tiny());
   PageStore store;
-  store.settle("k", root);
+  store.run_checkpoints("k", root);
   CHECK(page_checksum(root) == 17780376831357569539u);
 }
 
@@ -364,7 +364,7 @@ TEST_CASE("ordered map: two roots of one base that no record can hold share no n
 
   // The pages that such a root replaces go without a further change.
   fill(36'000, 'e');
-  tree.store.settle("k", tree.root);
+  tree.store.run_checkpoints("k", tree.root);
   CHECK(tree.store.deleted > 1000);
   CHECK(tree.is_as_model());
 }

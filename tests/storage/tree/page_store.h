@@ -58,7 +58,7 @@ class PageStore : public PageSource {
     }
   }
 
-  void settle(const std::string& key, std::string& root) {
+  void run_checkpoints(const std::string& key, std::string& root) {
     while (needs_checkpoint(root)) run_checkpoint(key, root);
   }
 

@@ -20,7 +20,7 @@ constexpr size_t kSmallBytesMax = 16 << 10;
 // How copies are kept equal in the background (repair/comparer.h).
 struct RepairConfig {
   Duration pass_interval = std::chrono::seconds(15);  // between two looks at all partitions
-  Duration settle_time = std::chrono::seconds(5);     // after a member has come or gone
+  Duration pass_delay = std::chrono::seconds(5);      // after a member has come or gone
   // Deleted and expired records are kept so long at least: a write that is on its way when its time
   // is closed has to begin anew.
   Duration purge_age = std::chrono::seconds(30);

@@ -16,8 +16,8 @@
 #include <vector>
 
 #include "daemon/node/base/interface/change_steps.h"
-#include "daemon/node/base/proto/atomic.pb.h"
 #include "daemon/node/base/proto/clients.pb.h"
+#include "daemon/node/base/proto/steps.pb.h"
 #include "daemon/node/base/util/glob.h"
 #include "membership/address.h"
 #include "membership/instant.h"
@@ -78,12 +78,13 @@ inline bool takes(ValueKind wanted, bool is_causal) {
 struct Chain {
   bool has_next = false;    // another one follows at once
   bool is_counted = false;  // it was returned, and the hot keys have it already
-  bool is_tracked = false;  // of a GetRequest: its client may cache the reply
+  bool is_tracked = false;  // of a RecordRequest: its client may cache the reply
   Instant deadline{};       // of one before it that has failed; Instant(): it has its own
 };
 
-// Of a causal key, the answer is a CausalReply.
-struct GetRequest {
+// Asks for the record of a key, as GET, EXISTS, TTL and WATCH do. It changes no value, but the
+// record may be stored again. Of a causal key, the answer is a CausalReply.
+struct RecordRequest {
   std::string key;
   Level level;
   ValueKind wanted = ValueKind::kPlain;
@@ -109,7 +110,7 @@ struct PutRequest {
   // are to have it.
   std::optional<storage::Version> kept_under{};
   uint64_t kept_flush = UINT64_MAX;  // of its record then: a later one has deleted it
-  uint32_t commands = 1;             // as in GetRequest
+  uint32_t commands = 1;             // as in RecordRequest
   bool is_nx = false;                // with written_at_ms: an older value stays, too
   Chain chain{};
 
@@ -157,9 +158,9 @@ class Withdrawal {
 
 // Steps on one key that happen together and exactly once, whatever else happens to it meanwhile.
 // REQUIRES: there are some.
-struct AtomicRequest {
+struct StepsRequest {
   std::string key;
-  pb::AtomicCommand command;
+  pb::StepList command;
   Level level{};  // a majority at least, but for a single read
   Chain chain{};
   bool is_single_read = false;  // of a client, outside MULTI and scripts
@@ -168,7 +169,7 @@ struct AtomicRequest {
   static constexpr size_t kStepBytes = 256;  // of memory, about, beside its values
 };
 
-// The same on several keys, or on none (coordinator/README.md). Answered by an AtomicReply.
+// The same on several keys, or on none (coordinator/README.md). Answered by a StepsReply.
 struct TransactionRequest {
   static constexpr size_t kKeysMax = 1'000'000;     // fewer with little memory (NodeConfig)
   static constexpr size_t kKeyBytesMax = 64 << 20;  // of all keys
@@ -176,18 +177,18 @@ struct TransactionRequest {
 
   struct Key {
     std::string name;
-    bool needs_value = true;    // else no step looks at it before one has replaced it
-    pb::AtomicCommand watch{};  // without steps
+    bool needs_value = true;  // else no step looks at it before one has replaced it
+    pb::StepList watch{};     // without steps
   };
   std::vector<Key> keys;  // by name
-  pb::AtomicCommand command;
+  pb::StepList command;
   Level level{};
   Chain chain{};
   Withdrawal withdrawal{};
 };
 
 // BLPOP and its kin: one step that is tried until its reply is not null (blocking/README.md).
-// Answered by an AtomicReply, at its timeout by a TextReply in RESP, or by a ReturnedReply.
+// Answered by a StepsReply, at its timeout by a TextReply in RESP, or by a ReturnedReply.
 struct BlockingRequest {
   TransactionRequest attempt;     // on one key or more
   std::vector<std::string> keys;  // of these, the ones that it waits for; each once
@@ -262,7 +263,8 @@ struct ScanRequest {
   Level level;
   ValueKind wanted = ValueKind::kAny;
   VisibleKeys visible{};
-  // TORC.SCAN: the reply may end among keys of one hash. SCAN leaves out what no page has room for.
+  // TORC.SCAN: the reply may end among keys of one hash. SCAN leaves out what no range has room
+  // for.
   bool is_exhaustive = false;
   std::optional<std::string> after{};    // as the last reply says
   std::optional<ValueType> type{};       // of plain values; none: any
@@ -482,9 +484,9 @@ struct BackupRequest {
 };
 
 using Request =
-    std::variant<GetRequest, PutRequest, CausalPutRequest, AtomicRequest, ScanRequest, KeysRequest,
-                 RandomKeyRequest, OwnersRequest, RingRequest, SizeRequest, StatusRequest,
-                 InfoRequest, TimeRequest, PlanRequest, CommitRequest, AbortRequest,
+    std::variant<RecordRequest, PutRequest, CausalPutRequest, StepsRequest, ScanRequest,
+                 KeysRequest, RandomKeyRequest, OwnersRequest, RingRequest, SizeRequest,
+                 StatusRequest, InfoRequest, TimeRequest, PlanRequest, CommitRequest, AbortRequest,
                  MigrationRequest, RepairRequest, AcceptLossRequest, BackupRequest,
                  AutopilotRequest, HotKeysRequest, TransactionRequest, ScriptRequest, FlushRequest,
                  NotificationsRequest, PublishRequest, SubscribeRequest, TrackRequest,
@@ -499,10 +501,10 @@ bool is_one_of(const Request& request) {
 // Null if the request has no steps.
 template <typename MaybeConstRequest>
 auto* command_of(MaybeConstRequest& request) {
-  auto* const atomic = std::get_if<AtomicRequest>(&request);
+  auto* const single = std::get_if<StepsRequest>(&request);
   auto* const transaction = std::get_if<TransactionRequest>(&request);
   auto* const blocking = std::get_if<BlockingRequest>(&request);
-  return atomic != nullptr        ? &atomic->command
+  return single != nullptr        ? &single->command
          : transaction != nullptr ? &transaction->command
          : blocking != nullptr    ? &blocking->attempt.command
                                   : nullptr;
@@ -511,15 +513,15 @@ auto* command_of(MaybeConstRequest& request) {
 // Null unless it can be part of a pipeline.
 template <typename MaybeConstRequest>
 auto* chain_of(MaybeConstRequest& request) {
-  if (auto* const get = std::get_if<GetRequest>(&request)) return &get->chain;
+  if (auto* const get = std::get_if<RecordRequest>(&request)) return &get->chain;
   if (auto* const put = std::get_if<PutRequest>(&request)) return &put->chain;
-  if (auto* const atomic = std::get_if<AtomicRequest>(&request)) return &atomic->chain;
+  if (auto* const single = std::get_if<StepsRequest>(&request)) return &single->chain;
   if (auto* const several = std::get_if<TransactionRequest>(&request)) return &several->chain;
   auto* const causal = std::get_if<CausalPutRequest>(&request);
   return causal != nullptr ? &causal->chain : nullptr;
 }
 
-struct GetReply {
+struct RecordReply {
   bool found = false;
   std::string record;          // encoded; holds the value when found, else a tombstone or nothing
   size_t value_offset = 0;     // of the value in `record`
@@ -559,15 +561,15 @@ struct PutReply {
   const char* obstacle = nullptr;  // with is_nx, if it has written nothing: EXISTS or DELETED
 };
 
-struct AtomicReply {
-  pb::AtomicOutcome outcome;
+struct StepsReply {
+  pb::StepListOutcome outcome;
 };
 
 struct ScanReply {
   uint64_t cursor = 0;  // 0 without `after`: that was all
   std::vector<std::string> keys;
   std::optional<std::string> after{};  // a key at the cursor: the scan goes on behind it
-  // Of a page, or if it was asked for: they are intents, so only a read tells whether they exist.
+  // Of a range, or if it was asked for: they are intents, so only a read tells whether they exist.
   std::vector<std::string> locked{};
 };
 
@@ -649,7 +651,7 @@ inline ErrorReply no_time_error() {
           "a value has a lifetime, and this daemon has heard too few clocks to tell the time"};
 }
 
-using Reply = std::variant<GetReply, CausalReply, PutReply, AtomicReply, ScanReply, OwnersReply,
+using Reply = std::variant<RecordReply, CausalReply, PutReply, StepsReply, ScanReply, OwnersReply,
                            IntegerReply, TextReply, ErrorReply, LargeReply, HotKeysReply,
                            SubscribeReply, MessageReply, ReturnedReply>;
 

@@ -34,7 +34,7 @@ enum class Rule : uint8_t {
   kUnknownAfterSet,     // any other has an unknown outcome then
   kFloor,               // an owner acts as if it had promised the highest that it has forgotten
   kRepairFromMajority,  // a repair passes promises only with a record that a majority holds
-  kSettleMerged,        // a copy from several sources counts once their differences are settled
+  kSettleMerged,        // a copy from several sources counts once their differences are healed
   kAskAfterAbsent,      // a record counts against an owner that has none if it was read later
   kEndIsWritten,        // a value counts as expired once that is stored, or no renewal can be
   kRenewInTime,         // an owner takes no renewal of a value that is past there for ever

@@ -38,7 +38,7 @@ enum class Verb : uint8_t {
   kIsReplaced,  // is refused unless there was a notice of a later intent
   kStore,       // obeys the promise
   kIntend,      // the same, and keeps the lock for another lease
-  kSettle,      // obeys the promise, and changes nothing, so it may use the disk's reserve
+  kRewrite,     // obeys the promise, and changes nothing, so it may use the disk's reserve
   kWeak,        // passes any promise: the last writer wins
   kRepair,      // passes any promise: a majority holds the record
 };
@@ -53,7 +53,7 @@ struct RequestHead {
   RoundId round = 0;
   // kRead: a count of the owner's writes, after which the key is to be steady; 0: none.
   // Any other without a record: the ballot (HLC).
-  // kStore, kIntend, kSettle: it builds on a value that expires then, and is refused if that is
+  // kStore, kIntend, kRewrite: it builds on a value that expires then, and is refused if that is
   // past for ever here; 0: never. kRepair: the record was read from replicas that were all closed
   // up to here (purge_fence.h).
   uint64_t time = 0;
@@ -66,7 +66,7 @@ struct RequestHead {
   // kAsk: its lock stops reads, too; kRead: such a hold stops it; kRenew: its command runs long.
   uint8_t holds = 0;
   uint8_t gives_way = 0;  // kAsk: it waits for no lock
-  // kStore, kSettle, kCheck: it ends a write that has asked before a flush, and counts as before
+  // kStore, kRewrite, kCheck: it ends a write that has asked before a flush, and counts as before
   // it.
   uint8_t passes_flush = 0;
 };

@@ -24,8 +24,8 @@ Payload payload_of(const pb::Envelope& message) {
     case pb::Envelope::kHandoff:
       return {message.handoff().key().size() + message.handoff().record().size(),
               message.handoff().operation()};
-    case pb::Envelope::kPageReply:
-      return {message.page_reply().keys().size(), message.page_reply().operation()};
+    case pb::Envelope::kRangeReply:
+      return {message.range_reply().keys().size(), message.range_reply().operation()};
     case pb::Envelope::kClientsReply:
       return {message.clients_reply().lines().size(), message.clients_reply().operation()};
     case pb::Envelope::kInterests:

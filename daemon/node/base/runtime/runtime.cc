@@ -73,7 +73,7 @@ void Runtime::answer(RequestId id, Reply&& reply, Instant deadline, bool is_stri
   auto* const error = std::get_if<ErrorReply>(&reply);
   if (error == nullptr) {
     outcomes.has_served = true;
-    if (auto* const done = std::get_if<AtomicReply>(&reply)) {
+    if (auto* const done = std::get_if<StepsReply>(&reply)) {
       for (pb::Supply& supply : *done->outcome.mutable_supplies())
         supplies.push_back(std::move(supply));
       done->outcome.clear_supplies();

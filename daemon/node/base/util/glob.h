@@ -50,7 +50,7 @@ class Glob {
 
 // Whether one of them matches. Adds the steps, as Glob::matches does.
 bool any_matches(const std::vector<Glob>& globs, std::string_view text, uint64_t& steps);
-// Of matching a user's patterns with the keys of one command, or of one page of a scan. Other
+// Of matching a user's patterns with the keys of one command, or of one range of a scan. Other
 // clients wait meanwhile.
 constexpr uint64_t kUserStepsMax = 64 << 20;
 

@@ -57,7 +57,7 @@ class Run {
     }
   }
 
-  Run(Snapshot& snapshot, const Image& image, const pb::AtomicStep& step, Keyspace& keyspace)
+  Run(Snapshot& snapshot, const Image& image, const pb::Step& step, Keyspace& keyspace)
       : step_(step),
         keyspace_(keyspace),
         words_(step.value()),
@@ -365,7 +365,7 @@ class Run {
     return {};
   }
 
-  const pb::AtomicStep& step_;
+  const pb::Step& step_;
   Keyspace& keyspace_;
   const UnpackedWords words_;
   Caller caller_;
@@ -430,7 +430,7 @@ class Loan {
 }  // namespace
 }  // namespace lua
 
-pb::StepOutcome run_script(const pb::AtomicStep& step, Keyspace& keyspace) {
+pb::StepOutcome run_script(const pb::Step& step, Keyspace& keyspace) {
   pb::StepOutcome refusal;
   if (!step.has_script()) {
     refusal.set_error(step.has_function() ? "ERR Function not found" : kNoScript);

@@ -14,7 +14,7 @@ namespace torc::node {
 
 constexpr const char* kNoScript = "NOSCRIPT No matching script.";
 
-pb::StepOutcome run_script(const pb::AtomicStep& step, Keyspace& keyspace);
+pb::StepOutcome run_script(const pb::Step& step, Keyspace& keyspace);
 
 // The error for the client; empty if the script compiles.
 std::string flaw_of_script(std::string_view script);

@@ -64,7 +64,7 @@ BitChunks all_ones(Call& call, size_t size) {
   return chunks;
 }
 
-AtomicState state_of_bits(Call& call, const BitChunks& chunks, size_t size, bool is_paged) {
+KeyState state_of_bits(Call& call, const BitChunks& chunks, size_t size, bool is_paged) {
   if (size == 0) return {};
   if (is_paged) {
     storage::paged_string::Writer root(chunks.size() * kChunkBytes, call.keyspace.limits);

@@ -196,7 +196,7 @@ class Restorer final : public storage::StreamVisitor {
     Keyspace& keyspace = call_.keyspace;
     keyspace.has_read_time = true;
     auto root = storage::root_with_lifetimes(flat.take(), keyspace.now_ms, keyspace.limits);
-    call_.put(1, root ? AtomicState{std::move(root), 0, type_} : AtomicState());
+    call_.put(1, root ? KeyState{std::move(root), 0, type_} : KeyState());
   }
 
   void store_stream(const Elements& parts) {

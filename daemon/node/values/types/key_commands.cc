@@ -14,7 +14,7 @@ namespace {
 constexpr const char* kSameKeys = "ERR source and destination objects are the same";
 
 // The name of Valkey's nearest form. REQUIRES: it has a value.
-std::string_view encoding_of(const AtomicState& state) {
+std::string_view encoding_of(const KeyState& state) {
   constexpr size_t kEmbeddedBytesMax = 44;
   const std::string& value = *state.value;
   if (state.type == ValueType::kStream) return "stream";
@@ -61,7 +61,7 @@ void expire(Call& call) {
 }
 
 void ttl(Call& call) {
-  const AtomicState& state = call.key(1).state;
+  const KeyState& state = call.key(1).state;
   if (state.expires_at_ms == 0) return call.reply.integer(state.value ? -1 : -2);
   const bool is_absolute = call.is(0, "EXPIRETIME") || call.is(0, "PEXPIRETIME");
   if (!is_absolute && call.keyspace.now_ms == 0)

@@ -90,7 +90,7 @@ std::optional<std::string_view> look_up_pattern(Call& call, std::string_view pat
   const Arguments words(name, spans);
   std::string unused;
   Call inner(words, call.caller(), call.keyspace, unused);
-  const AtomicState& state = inner.key(0).state;
+  const KeyState& state = inner.key(0).state;
   if (!state.value && call.notifies()) call.keyspace.notified.add(inner.key(0).name, "keymiss");
   const bool has_field = arrow < pattern.size();
   if (!state.value || shown_type(state.type) != (has_field ? ValueType::kHash : ValueType::kString))

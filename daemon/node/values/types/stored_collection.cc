@@ -36,7 +36,7 @@ void StoredCollection::expect_reply(Range range, bool are_whole) {
 }
 
 uint64_t StoredCollection::stored_bytes(Call& call, size_t word) {
-  const AtomicState& state = call.key(word).state;
+  const KeyState& state = call.key(word).state;
   if (!storage::is_collection(state.type) || !storage::is_root(*state.value))
     return state.value->size();
   return root_bytes_of(state) + StoredCollection(call, word, state.type).map_->page_bytes();
@@ -208,8 +208,8 @@ void StoredCollection::store_changes() {
   report_fault();
   if (left.count != 0)
     report(storage::find_last_expiry(key.key_of_pages(), changed, call_.keyspace.pages));
-  AtomicState state{std::move(changed.root), key.state.expires_at_ms, type_,
-                    std::move(changed.layers)};
+  KeyState state{std::move(changed.root), key.state.expires_at_ms, type_,
+                 std::move(changed.layers)};
   if (key.key_of_pages() != key.name) call_.check_copy(state);
   if (call_.is_void()) return;
   if (state.layers != nullptr) call_.keyspace.work += state.layers->bytes.size() / kBytesPerWork;

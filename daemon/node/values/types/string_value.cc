@@ -17,7 +17,7 @@ constexpr uint64_t kWorkPerChunk = 32;
 }  // namespace
 
 StringValue::StringValue(Call& call, size_t word) : call_(call), word_(word) {
-  if (const AtomicState& state = call.key(word).state; state.type != ValueType::kPagedString) {
+  if (const KeyState& state = call.key(word).state; state.type != ValueType::kPagedString) {
     flat_ = call.value(word, ValueType::kString);
   } else if (storage::is_root(*state.value)) {
     pages_.emplace(call, word);

@@ -29,7 +29,7 @@ struct ExpireOptions {
   bool if_later = false;
   bool if_earlier = false;
 
-  // The times are those of AtomicState.
+  // The times are those of KeyState.
   bool allows(uint64_t before, uint64_t after) const;
 };
 

@@ -43,7 +43,7 @@ TEST_CASE(
     messages[0].mutable_handoff()->set_key(value);
     messages[1].mutable_handoff()->set_record(value);
     messages[1].mutable_handoff()->set_operation(1);
-    messages[2].mutable_page_reply()->set_keys(value);
+    messages[2].mutable_range_reply()->set_keys(value);
     for (pb::Envelope& message : messages) {
       runtime.send(peer_of(1), Channel::kStream, message);
       check_sent();

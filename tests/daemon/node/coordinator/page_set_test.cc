@@ -22,7 +22,7 @@ void push_many(std::string& root, PageSet& pages) {
   Keyspace keyspace{.keys = {&key, 1}, .pages = &pages, .limits = storage::TreeLimits::tiny()};
   sim::Words words{"RPUSH", "k"};
   words.insert(words.end(), 12, "element");
-  pb::AtomicCommand command;
+  pb::StepList command;
   *command.add_steps() = sim::call_step(words);
   REQUIRE(apply(command, keyspace).steps(0).error() == "");
   root = *key.state.value;

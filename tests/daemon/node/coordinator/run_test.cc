@@ -24,7 +24,7 @@ const storage::Version kBefore{Hlc::from_ms(kNowMs - 1000), {2}};
 const storage::Version kBallot{Hlc::from_ms(kNowMs), {1}};
 
 Command get() {
-  return {.request = GetRequest{"k", {}}};
+  return {.request = RecordRequest{"k", {}}};
 }
 
 Command set(std::string value, std::optional<int64_t> written_at_ms = {}) {
@@ -35,13 +35,13 @@ Command set(std::string value, std::optional<int64_t> written_at_ms = {}) {
 }
 
 Command call(const sim::Words& words) {
-  AtomicRequest request{.key = "k", .command = {}};
+  StepsRequest request{.key = "k", .command = {}};
   *request.command.add_steps() = sim::call_step(words);
   return {.request = std::move(request)};
 }
 
-pb::AtomicCommand& steps_of(Command& command) {
-  return std::get<AtomicRequest>(command.request).command;
+pb::StepList& steps_of(Command& command) {
+  return std::get<StepsRequest>(command.request).command;
 }
 
 struct Attempted {
@@ -65,7 +65,7 @@ struct Attempted {
   const Kind& reply(size_t i) const {
     return std::get<Kind>(done.outcomes.at(i).reply.value());
   }
-  std::string text(size_t i) const { return reply<AtomicReply>(i).outcome.steps(0).value(); }
+  std::string text(size_t i) const { return reply<StepsReply>(i).outcome.steps(0).value(); }
 
   Run done{.keys = {{.name = "k", .ballot = kBallot, .knows_time = true, .past_ms = kNowMs}},
            .writer = kBallot.node,
@@ -101,7 +101,7 @@ TEST_CASE("run: commands run in order and make one record; reads count as the fi
   key.run({call({"INCR", "k"}), set("7"), get(), call({"INCR", "k"})});
   CHECK(key.text(0) == ":2\r\n");
   CHECK(key.reply<PutReply>(1).existed);
-  CHECK(key.reply<GetReply>(2).value() == "1");
+  CHECK(key.reply<RecordReply>(2).value() == "1");
   CHECK(key.text(3) == ":8\r\n");
   CHECK(key.facts.has_effect);
   CHECK(key.stored().value == "8");
@@ -135,13 +135,13 @@ TEST_CASE("run: what changes nothing is stored only if it must be, and ends no W
   steps_of(watched).set_watched_hlc(kBefore.hlc);
   next.run({watched, watched});
   CHECK(next.text(0) == ":2\r\n");
-  CHECK(next.reply<AtomicReply>(1).outcome.is_changed());
+  CHECK(next.reply<StepsReply>(1).outcome.is_changed());
 }
 
 TEST_CASE("run: the end of a value is stored, and a renewal tells what it builds on") {
   Attempted over({.version = kBefore, .value = "v", .expiry_ms = kNowMs});
   over.run({get()});
-  CHECK_FALSE(over.reply<GetReply>(0).found);
+  CHECK_FALSE(over.reply<RecordReply>(0).found);
   CHECK(over.stored().tombstone);
   CHECK(over.facts.alive_until == 0);
 

@@ -209,9 +209,9 @@ TEST_CASE("copy receiver: what an owner cannot give is merged from the others") 
   CHECK(copy_all(bench) == expected);
 }
 
-TEST_CASE("copy receiver: a merged copy is confirmed once it is settled, any other at once") {
+TEST_CASE("copy receiver: a merged copy is confirmed once it is healed, any other at once") {
   ReceiverBench bench;
-  bench.defers_settling = true;
+  bench.defers_healing = true;
   bench.set_liveness(id_of(3), pb::DEAD);
   bench.load();
   std::set<uint32_t> merged;
@@ -232,9 +232,9 @@ TEST_CASE("copy receiver: a merged copy is confirmed once it is settled, any oth
   };
   CHECK(confirmed() == expected);
   CHECK(bench.asked().empty());
-  CHECK(bench.settling.size() == merged.size());
+  CHECK(bench.healing.size() == merged.size());
   for (const uint32_t partition : merged) {
-    bench.settling.at(partition)();
+    bench.healing.at(partition)();
     expected.insert(partition);
     CHECK(confirmed() == expected);
   }

@@ -96,15 +96,15 @@ struct ReceiverBench : MovesBench {
 
   Cutover cutover{context.runtime, context.cluster, [](const Proposal&) {}};
   PurgeFence fence{context.runtime};
-  // What the receiver wants settled, by partition. It is at once, unless the test defers that.
-  bool defers_settling = false;
-  std::map<uint32_t, std::function<void()>> settling;
-  const CopyReceiver::Settle settle = [this](uint32_t partition, std::function<void()> then) {
-    if (!defers_settling) return then();
-    CHECK(settling.emplace(partition, std::move(then)).second);
+  // What the receiver wants healed, by partition. It is at once, unless the test defers that.
+  bool defers_healing = false;
+  std::map<uint32_t, std::function<void()>> healing;
+  const CopyReceiver::Heal heal = [this](uint32_t partition, std::function<void()> then) {
+    if (!defers_healing) return then();
+    CHECK(healing.emplace(partition, std::move(then)).second);
   };
   CopyReceiver receiver{context.runtime, context.cluster, context.health, context.disk, expiry,
-                        fence,           cutover,         throttle,       settle};
+                        fence,           cutover,         throttle,       heal};
 };
 
 inline std::vector<uint32_t> partitions_of(const pb::CopyRequest& request) {

@@ -14,12 +14,12 @@ namespace {
 using sim::Words;
 
 std::string run(const Words& words, Key& key, bool may_read = true) {
-  pb::AtomicCommand command;
+  pb::StepList command;
   *command.add_steps() = sim::call_step(words);
   command.mutable_steps(0)->set_denies_read(!may_read);
   key.is_written = false;
   Keyspace keyspace{.keys = {&key, 1}};
-  const pb::AtomicOutcome outcome = apply(command, keyspace);
+  const pb::StepListOutcome outcome = apply(command, keyspace);
   return outcome.steps(0).error() + outcome.steps(0).value();
 }
 

@@ -26,13 +26,13 @@ std::string sealed(std::string value) {
 }
 
 struct OneKey {
-  std::string run_step(const pb::AtomicStep& step) {
-    pb::AtomicCommand command;
+  std::string run_step(const pb::Step& step) {
+    pb::StepList command;
     *command.add_steps() = step;
     for (;; store.fetch()) {
       Keyspace keyspace{.keys = {&key, 1}, .now_ms = 1000, .is_hurried = is_hurried};
       keyspace.pages = &store;
-      const pb::AtomicOutcome outcome = apply(command, keyspace);
+      const pb::StepListOutcome outcome = apply(command, keyspace);
       if (keyspace.is_cut_short) return "cut short";
       if (!keyspace.lacks_pages) return outcome.steps(0).error() + outcome.steps(0).value();
       REQUIRE(!store.wished.empty());
@@ -81,7 +81,7 @@ TEST_CASE("restore: its options") {
 TEST_CASE("dump: it needs the right to read, and RESTORE does not") {
   OneKey one;
   const auto as_writer = [&](const Words& words) {
-    pb::AtomicStep step = sim::call_step(words);
+    pb::Step step = sim::call_step(words);
     step.set_denies_read(true);
     return one.run_step(step);
   };
@@ -105,7 +105,7 @@ TEST_CASE("dump: it fetches the pages that it lacks") {
   for (const std::string& value : {list, stream}) {
     OneKey one;
     REQUIRE(one.restore(value) == kOk);
-    one.store.settle("k", *one.key.state.value);
+    one.store.run_checkpoints("k", *one.key.state.value);
     one.store.has_all = false;
     const std::string payload = one.dump();
     CHECK((rdb::open_payload(payload)->value == value));
@@ -180,12 +180,12 @@ TEST_CASE("restore: a damaged payload is refused, or gives a sound value") {
     for (size_t i = 0; i < 8 * sample.size(); ++i) {
       std::string damaged = sample;
       damaged[i / 8] = static_cast<char>(random() >> (i % 2 == 0 ? 56 : 62));
-      const AtomicState before = one.key.state;
+      const KeyState before = one.key.state;
       if (one.restore(damaged) != kOk) {
         REQUIRE(one.key.state == before);
         continue;
       }
-      const AtomicState made = one.key.state;
+      const KeyState made = one.key.state;
       if (!made.value) continue;  // its only field has got a lifetime that is over
       REQUIRE((storage::is_root(*made.value) || storage::is_well_formed(made.type, *made.value)));
       REQUIRE(one.run({"RESTORE", "k", "0", one.dump(), "REPLACE"}) == kOk);

@@ -23,15 +23,15 @@ struct KeptHash {
     for (;; store.fetch()) {
       Key changed = key;
       Keyspace keyspace{.keys = {&changed, 1}, .now_ms = now_ms, .pages = &store, .limits = limits};
-      const pb::AtomicOutcome outcome = apply(sim::command_from({words}), keyspace);
+      const pb::StepListOutcome outcome = apply(sim::command_from({words}), keyspace);
       if (keyspace.lacks_pages) continue;
       REQUIRE(outcome.steps(0).error() == "");
       key = std::move(changed);
       return sim::words_in(outcome.steps(0).value());
     }
   }
-  void settle() {
-    if (key.state.value) store.settle("h", *key.state.value);
+  void run_checkpoints() {
+    if (key.state.value) store.run_checkpoints("h", *key.state.value);
   }
   uint64_t gone_at_ms() {
     return key.state.value ? storage::stamp_expiry(*key.state.value, key.state.expires_at_ms) : 0;
@@ -167,7 +167,7 @@ TEST_CASE("fields: no command shows one that has ended, be it removed or not") {
       hash.forget_pages();
       for (uint64_t left = random() % 8; left > 0; --left)
         change_at_random(hash, model, random, seed % 4 < 2);
-      if (random() % 2 == 0) hash.settle();
+      if (random() % 2 == 0) hash.run_checkpoints();
       hash.pass_time(random() % 20 == 0 ? 70 : random() % 9, random() % 4 == 0);
       std::erase_if(model, [&](const auto& one) {
         return one.second.expiry_ms != 0 && one.second.expiry_ms <= hash.now_ms;
@@ -183,7 +183,7 @@ TEST_CASE("fields: a large hash costs a few pages, also when most of it expires 
   Words words{"HSET", "h", "lasting", "v"};
   for (size_t i = 0; i < kFields; ++i) words.insert(words.end(), {std::to_string(i), "a value"});
   hash.ask(words);
-  hash.settle();
+  hash.run_checkpoints();
   const auto pages_for = [&](const auto& action) {
     hash.forget_pages();
     action();
@@ -199,13 +199,13 @@ TEST_CASE("fields: a large hash costs a few pages, also when most of it expires 
   words.erase(words.begin(), words.begin() + 4);
   words.insert(words.begin(), {"HSETEX", "h", "PX", "10", "FIELDS", std::to_string(kFields)});
   hash.ask(words);
-  hash.settle();
+  hash.run_checkpoints();
   REQUIRE(hash.store.pages.size() > 100);
   CHECK(pages_for([&] { hash.ask({"HSETEX", "h", "PX", "9", "FIELDS", "1", "7", "v"}); }) <= 4);
   CHECK(pages_for([&] { hash.pass_time(10, true); }) <= 6);
   CHECK(pages_for([&] { CHECK(hash.ask({"HLEN", "h"}) == Words{"1"}); }) == 0);
   CHECK(pages_for([&] { CHECK(hash.ask({"HGET", "h", "8"}) == Words{"nil"}); }) <= 4);
-  for (; hash.lifetimes().ended != 0; hash.settle()) hash.pass_time(0, true);
+  for (; hash.lifetimes().ended != 0; hash.run_checkpoints()) hash.pass_time(0, true);
   CHECK(hash.ask({"HGETALL", "h"}) == Words{"lasting", "v"});
   const storage::tree::OrderedMap map("h", *hash.key.state.value, nullptr);
   CHECK(map.size() == 1);

@@ -19,8 +19,8 @@ using geo::Position;
 using sim::Words;
 
 // Its error, or the words of its reply.
-Words ask(const Words& words, AtomicState& state, bool may_read = true) {
-  pb::AtomicCommand command = sim::command_from({words});
+Words ask(const Words& words, KeyState& state, bool may_read = true) {
+  pb::StepList command = sim::command_from({words});
   command.mutable_steps(0)->set_denies_read(!may_read);
   const pb::StepOutcome outcome = sim::apply_to(state, command).steps(0);
   return outcome.error().empty() ? sim::words_in(outcome.value()) : Words{outcome.error()};
@@ -47,7 +47,7 @@ TEST_CASE("geo: a search finds what a look at every member finds") {
                              std::to_string(i)});
       stored.push_back(geo::position_of(geo::score_of(at)));
     }
-    AtomicState state;
+    KeyState state;
     REQUIRE(ask(add, state) == Words{"150"});
     for (size_t from = 0; from < stored.size(); ++from) {
       const auto meters = static_cast<double>(random() % (uint64_t{1} << random() % 27));
@@ -76,7 +76,7 @@ TEST_CASE("geo: a search finds what a look at every member finds") {
 }
 
 TEST_CASE("geo: without the right to read, a search may store but not answer") {
-  AtomicState state;
+  KeyState state;
   CHECK(ask({"GEOADD", "k", "1", "1", "a", "9", "9", "b"}, state, false) == Words{"2"});
   for (const char* const longitude : {"1", "100"})
     CHECK(
@@ -86,9 +86,9 @@ TEST_CASE("geo: without the right to read, a search may store but not answer") {
 }
 
 TEST_CASE("geo: the key of STORE must be one that the user may use") {
-  AtomicState state;
+  KeyState state;
   ask({"GEOADD", "k", "1", "1", "a"}, state);
-  pb::AtomicCommand command =
+  pb::StepList command =
       sim::command_from({{"GEORADIUS", "k", "1", "1", "5", "km", "STORE", "other"}});
   command.mutable_steps(0)->set_denies_channels(true);
   command.mutable_steps(0)->add_key_patterns("k*");

@@ -34,11 +34,11 @@ struct Database {
   }
 
   // The replies, one behind the other.
-  std::string run_all(const pb::AtomicCommand& command) {
+  std::string run_all(const pb::StepList& command) {
     for (runs = 1;; ++runs) {
       const std::vector<Key> before = keys;
       Keyspace keyspace{.keys = keys, .is_hurried = is_hurried, .pages = &store, .limits = limits};
-      const pb::AtomicOutcome outcome = apply(command, keyspace);
+      const pb::StepListOutcome outcome = apply(command, keyspace);
       work = keyspace.work;
       if (!keyspace.lacks_pages && !keyspace.is_cut_short) {
         copy_pages();
@@ -52,8 +52,8 @@ struct Database {
       store.fetch();
     }
   }
-  std::string run_step(const pb::AtomicStep& step) {
-    pb::AtomicCommand command;
+  std::string run_step(const pb::Step& step) {
+    pb::StepList command;
     *command.add_steps() = step;
     return run_all(command);
   }
@@ -67,9 +67,9 @@ struct Database {
   std::string run(const Words& words) { return run_step(sim::call_step(words)); }
   Words ask(const Words& words) { return sim::words_in(run(words)); }
 
-  void settle() {
+  void run_checkpoints() {
     for (Key& key : keys) {
-      if (key.state.value) store.settle(std::string(key.name), *key.state.value);
+      if (key.state.value) store.run_checkpoints(std::string(key.name), *key.state.value);
     }
   }
   void forget_pages() {
@@ -84,7 +84,7 @@ struct Database {
   void fill(Words words, size_t count, size_t times = 1) {
     for (size_t i = 0; i < count; ++i) words.insert(words.end(), times, std::to_string(i));
     REQUIRE(run(words) == ":" + std::to_string(count) + "\r\n");
-    settle();
+    run_checkpoints();
   }
 
   TreeLimits limits;
@@ -191,7 +191,7 @@ TEST_CASE("large collections: random commands answer as on flat ones") {
       INFO("seed ", seed, ", command ", i, ": ", text);
       if (random() % 4 == 0) paged.forget_pages();
       REQUIRE(comparable(words[0], paged.run(words)) == comparable(words[0], flat.run(words)));
-      if (random() % 3 == 0) paged.settle();
+      if (random() % 3 == 0) paged.run_checkpoints();
     }
     CHECK(flat.store.written == 0);
     CHECK(paged.store.written > 1000);
@@ -213,8 +213,8 @@ TEST_CASE("large collections: random commands answer in a transaction as one by 
         replies += single.run(calls.emplace_back(std::move(words)));
       }
       REQUIRE(together.run_all(sim::command_from(calls)) == replies);
-      single.settle();
-      together.settle();
+      single.run_checkpoints();
+      together.run_checkpoints();
     }
   }
 }
@@ -259,7 +259,7 @@ TEST_CASE("large collections: a script pushes 4,000 elements, and a transaction 
                                            "end return redis.call('LLEN', 'l1')",
                                            {"l1"}, {element})) == ":4000\r\n");
   CHECK(database.work < 4000 * 1000);
-  database.settle();
+  database.run_checkpoints();
   CHECK(database.run_all(sim::command_from(std::vector(8000, Words{"RPUSH", "l1", element})))
             .ends_with(":12000\r\n"));
   CHECK(database.work < 8000 * 1000);
@@ -289,7 +289,7 @@ TEST_CASE("large collections: a backlog of a stream costs no look-up for each en
   database.run_all(sim::command_from(calls));
   const auto check = [&](const Words& words, const std::string& end) {
     INFO(words[0], " ", words[1]);
-    database.settle();
+    database.run_checkpoints();
     CHECK(database.run(words).ends_with(end));
     CHECK(database.work < 100 * kCount);
   };
@@ -324,7 +324,7 @@ TEST_CASE("large collections: a scan meets each lasting name once, while others 
       added.insert(added.end(), stride, std::to_string(1000 + ++steps));
       database.run(added);
       database.run({remove, "x1", std::to_string(100 + steps)});
-      database.settle();
+      database.run_checkpoints();
     } while (cursor != "0");
     CHECK(steps > 20);
     for (int i = 0; i < 100; ++i) REQUIRE(met.count(i) == 1);
@@ -390,7 +390,7 @@ TEST_CASE("large collections: a geo search reads only the pages near its area") 
   for (int i = 0; i < 6400; ++i)
     grid.append_range(Words{std::to_string(i % 80), std::to_string(i / 80), std::to_string(i)});
   database.run(grid);
-  database.settle();
+  database.run_checkpoints();
   const auto pages_of = [&](const Words& words, const Words& found) {
     database.forget_pages();
     CHECK(database.ask(words) == found);
@@ -418,7 +418,7 @@ TEST_CASE("large collections: a hash keeps the order of 128 short fields") {
 TEST_CASE("large collections: a hash with a long value is not stored whole for each change") {
   Database database({});
   database.run({"HSET", "h1", "data", std::string(10'000, 'v')});
-  database.settle();
+  database.run_checkpoints();
   database.run({"HSET", "h1", "state", "active"});
   CHECK(database.value("h1").size() < 500);
 }
@@ -429,7 +429,7 @@ TEST_CASE("large collections: insertions in the middle keep a list small") {
   for (int i = 1; i < 1500; ++i) {
     database.run({"LINSERT", "l1", i % 2 == 0 ? "BEFORE" : "AFTER", std::to_string(i - 1),
                   std::to_string(i)});
-    database.settle();
+    database.run_checkpoints();
   }
   CHECK(database.ask({"LRANGE", "l1", "750", "751"}) == Words{"1498", "1499"});
   CHECK(std::stoul(database.ask({"MEMORY", "USAGE", "l1"})[0]) < 1500 * 80);
@@ -455,7 +455,7 @@ TEST_CASE("large collections: what is beyond a limit is refused at once, and cha
   const std::string large(6 << 20, 'v');
   for (int i = 0; i < 3; ++i) {
     database.run({"RPUSH", "l1", large});
-    database.settle();
+    database.run_checkpoints();
   }
   const std::string root = database.value("l1");
   CHECK(root.size() < 200);
@@ -478,7 +478,7 @@ TEST_CASE("large collections: what is beyond a limit is refused at once, and cha
   CHECK(database.value("l1") == root);
 
   database.run({"SADD", "s1", large.substr(0, 3 << 20)});
-  database.settle();
+  database.run_checkpoints();
   database.forget_pages();
   Words all{"SUNIONSTORE", "s2"};
   all.resize(100, "s1");
@@ -494,7 +494,7 @@ TEST_CASE("large collections: any number of elements are listed, but 2 million a
   *std::ranges::find(database.keys, "l1", &Key::name) = {
       .name = "l1",
       .state = {storage::tree::root_of(ValueType::kList, flat.take(), {}), 0, ValueType::kList}};
-  database.settle();
+  database.run_checkpoints();
   CHECK(database.run({"LRANGE", "l1", "0", "-1"}).ends_with("$0\r\n\r\n$4\r\nlast\r\n"));
   CHECK(database.run({"LPOS", "l1", "last"}) == ":2000000\r\n");
   database.forget_pages();
@@ -506,7 +506,7 @@ TEST_CASE("large collections: a command stores no new sorted set of more than 64
   Database database({});
   for (char fill = 'a'; fill < 'a' + 22; ++fill) {
     database.run({"SADD", "s1", std::string(3 << 20, fill)});
-    database.settle();
+    database.run_checkpoints();
   }
   CHECK(database.run({"ZUNIONSTORE", "z1", "1", "s1"}) ==
         "TOOBIG the command would store a new zset of more than 64 MiB");
@@ -530,7 +530,7 @@ TEST_CASE("large collections: a long reply asks its client for room before a pag
   database.fill({"RPUSH", "l1"}, 30'000);
   const size_t bytes = database.run({"LRANGE", "l1", "0", "-1"}).size();
   database.forget_pages();
-  pb::AtomicCommand command;
+  pb::StepList command;
   *command.add_steps() = sim::call_step({"LRANGE", "l1", "0", "-1"});
   command.set_returned_bytes_max(kSmallBytesMax);
   Keyspace keyspace{.keys = database.keys, .pages = &database.store};

@@ -31,26 +31,26 @@ struct Database {
     store.fetched.clear();
     for (const std::vector<Key> before = keys;; keys = before) {
       Keyspace keyspace{.keys = keys, .pages = &store, .limits = limits};
-      const pb::AtomicOutcome outcome = apply(sim::command_from({words}), keyspace);
+      const pb::StepListOutcome outcome = apply(sim::command_from({words}), keyspace);
       if (!keyspace.lacks_pages) {
         work = keyspace.work;
         pages_read = store.fetched.size();
-        for (Key& key : keys) settle(key);
+        for (Key& key : keys) run_checkpoints(key);
         return outcome.steps(0).error() + outcome.steps(0).value();
       }
       REQUIRE(!store.wished.empty());
       store.fetch();
     }
   }
-  void settle(Key& key) {
+  void run_checkpoints(Key& key) {
     const std::string from(std::exchange(key.copied_from, {}).value_or(key.name));
     if (!key.state.value || key.state.type == ValueType::kString) return;
     std::string& root = *key.state.value;
     if (from != key.name && storage::generation_of(root) != 0)
       store.copy(from, std::string(key.name), root);
-    store.settle(std::string(key.name), root);
+    store.run_checkpoints(std::string(key.name), root);
   }
-  const AtomicState& a() const { return keys[0].state; }
+  const KeyState& a() const { return keys[0].state; }
 
   TreeLimits limits;
   std::vector<Key> keys{{.name = "a"}, {.name = "b"}, {.name = "c"}, {.name = "list"}};
@@ -190,7 +190,7 @@ TEST_CASE("paged strings: a sparse bitmap of 2^32 bits is small, and is read in 
   CHECK(cheaply({"SET", "a", "v", "IFEQ", "w"}) == "$-1\r\n");
   CHECK(one.a().value->size() + one.store.bytes() < 200);
 
-  const AtomicState before = one.a();
+  const KeyState before = one.a();
   for (const Words& words : std::vector<Words>{{"GET", "a"},
                                                {"MGET", "a"},
                                                {"GETDEL", "a"},

@@ -18,10 +18,10 @@ namespace {
 using sim::call_step;
 using sim::script_step;
 
-std::string run(const pb::AtomicStep& step, AtomicState& state) {
-  pb::AtomicCommand command;
+std::string run(const pb::Step& step, KeyState& state) {
+  pb::StepList command;
   *command.add_steps() = step;
-  const pb::AtomicOutcome outcome = sim::apply_to(state, command, 1000);
+  const pb::StepListOutcome outcome = sim::apply_to(state, command, 1000);
   return outcome.steps(0).error() + outcome.steps(0).value();
 }
 
@@ -48,10 +48,10 @@ TEST_CASE("script: a limit ends it, whatever it catches, and nothing is written"
            "while true do redis.call('SETRANGE', KEYS[1], 8e6, 'x') end",
        }) {
     CAPTURE(endless);
-    AtomicState state{"before"};
+    KeyState state{"before"};
     const std::string script = std::string("redis.call('SET', KEYS[1], 'after') ") + endless;
     CHECK(run(script_step(script, {"k"}), state).ends_with("nothing is written"));
-    CHECK(state == AtomicState{"before"});
+    CHECK(state == KeyState{"before"});
   }
 }
 
@@ -76,15 +76,15 @@ TEST_CASE("script: an error that Redis cannot give aborts it, and the transactio
          {fault, "pcall(function() " + fault + " end)",
           "xpcall(function() " + fault + " end, function() return 1 end)"}) {
       CAPTURE(guarded);
-      const AtomicState before{"before", 5000};
-      const pb::AtomicStep script = script_step(
+      const KeyState before{"before", 5000};
+      const pb::Step script = script_step(
           "redis.call('APPEND', KEYS[1], '!') redis.call('PUBLISH', 'c', 'm') " + guarded, {"k"});
       for (const bool is_alone : {true, false}) {
-        pb::AtomicCommand command;
+        pb::StepList command;
         if (!is_alone) command = sim::command_from({{"APPEND", "k", "?"}, {"PUBLISH", "c", "m"}});
         *command.add_steps() = script;
-        AtomicState state = before;
-        const pb::AtomicOutcome outcome = sim::apply_to(state, command);
+        KeyState state = before;
+        const pb::StepListOutcome outcome = sim::apply_to(state, command);
         CHECK(outcome.steps(0).aborts());
         CHECK(outcome.steps(0).error() != "");
         CHECK(outcome.publications().empty());
@@ -104,28 +104,28 @@ TEST_CASE("script: an error that Redis gives too leaves its writes") {
            "error({err = 'TOOBIG of its own'})",
        }) {
     CAPTURE(fault);
-    pb::AtomicCommand command;
+    pb::StepList command;
     *command.add_steps() = script_step("redis.call('SET', KEYS[1], 'after') " + fault, {"k"});
-    AtomicState state{"before"};
-    const pb::AtomicOutcome outcome = sim::apply_to(state, command);
+    KeyState state{"before"};
+    const pb::StepListOutcome outcome = sim::apply_to(state, command);
     CHECK(outcome.steps(0).error() != "");
     CHECK_FALSE(outcome.steps(0).aborts());
-    CHECK(state == AtomicState{"after"});
+    CHECK(state == KeyState{"after"});
   }
 }
 
 TEST_CASE("script: one key too many aborts it") {
   Key key{.name = "k1", .state = {"a"}};
   Keyspace keyspace{.keys = {&key, 1}, .keys_max = 1000};
-  pb::AtomicCommand command;
+  pb::StepList command;
   *command.add_steps() = script_step("for i = 1, 1001 do redis.pcall('DEL', 'k' .. i) end");
   CHECK(apply(command, keyspace).steps(0).error().starts_with("TOOBIG"));
-  CHECK(key.state == AtomicState{"a"});
+  CHECK(key.state == KeyState{"a"});
   CHECK_FALSE(key.is_written);
 }
 
 TEST_CASE("script: it sees its globals in _G, and has no way to change them") {
-  AtomicState state;
+  KeyState state;
   CHECK(run(script_step("return rawget(_G, 'redis') == redis"), state) == ":1\r\n");
   for (const std::string change : {
            "rawset(_G, 'x', 1)",
@@ -151,15 +151,15 @@ TEST_CASE("script: what would crash a plain Lua is an error") {
            "\x1bLuaQ",
        }) {
     CAPTURE(script);
-    AtomicState state;
+    KeyState state;
     CHECK(run(script_step(script), state).starts_with("ERR"));
   }
-  AtomicState state;
+  KeyState state;
   CHECK(run(script_step("return bit.tohex(255, -2^31)"), state) == "$8\r\n000000FF\r\n");
 }
 
 TEST_CASE("script: it sees no files and no code, and leaves nothing behind") {
-  AtomicState state;
+  KeyState state;
   for (const std::string name :
        {"package", "require", "os", "io", "debug", "load", "loadstring", "dofile", "getfenv"})
     CHECK(run(script_step("return " + name), state)
@@ -196,7 +196,7 @@ TEST_CASE("script: neither its outcome nor its work depends on what ran before")
            "return (",
        }) {
     CAPTURE(before);
-    AtomicState state;
+    KeyState state;
     run(script_step(before), state);
     CHECK(probe() == first);
   }
@@ -229,7 +229,7 @@ TEST_CASE("script: a long one is kept as a state that has loaded it, and each ru
 
 TEST_CASE("script: a mistyped flag is refused, and the first line may end in CRLF") {
   const std::string write = "\nreturn redis.call('INCR', KEYS[1])";
-  AtomicState state;
+  KeyState state;
   CHECK(run(script_step("#!lua flags=no-write" + write, {"k"}), state) ==
         "ERR Unexpected flag in script shebang: no-write");
   CHECK(run(script_step("#!lua flags=no-writes\r" + write, {"k"}), state).contains("read-only"));
@@ -238,20 +238,20 @@ TEST_CASE("script: a mistyped flag is refused, and the first line may end in CRL
 
 TEST_CASE("script: cjson decodes whatever fits into its memory") {
   const std::string json = "[\"" + std::string(15 << 20, 'x') + "\"]";
-  AtomicState state;
+  KeyState state;
   CHECK(run(script_step("return #cjson.decode(ARGV[1])[1]", {}, {json}), state) == ":15728640\r\n");
 }
 
 TEST_CASE("script: it cannot set the pace of the collector") {
-  AtomicState state;
+  KeyState state;
   const char* const script = "collectgarbage('setpause', 0) return collectgarbage('setpause', 0)";
   CHECK(run(script_step(script), state) == ":200\r\n");
 }
 
 TEST_CASE("script: the cluster keeps all loaded ones, and the newest of the others") {
-  AtomicState state;
-  pb::AtomicStep keep;
-  keep.set_kind(pb::AtomicStep::KEEP_SCRIPT);
+  KeyState state;
+  pb::Step keep;
+  keep.set_kind(pb::Step::KEEP_SCRIPT);
   for (size_t i = 0; i < kEvaluatedScriptsMax + 2; ++i) {
     keep.set_script(std::to_string(i));
     keep.set_is_for_good(i == 0);
@@ -266,10 +266,10 @@ TEST_CASE("script: the cluster keeps all loaded ones, and the newest of the othe
 TEST_CASE("collections: a transaction that goes through too many elements writes nothing") {
   sim::Words words{"RPUSH", "k"};
   words.resize(1'000'000);
-  AtomicState state;
+  KeyState state;
   run(call_step(words), state);
-  const AtomicState before = state;
-  pb::AtomicCommand command;
+  const KeyState before = state;
+  pb::StepList command;
   *command.add_steps() = call_step({"RPOP", "k"});
   for (int i = 0; i < 100; ++i) *command.add_steps() = call_step({"LPOS", "k", "none"});
   CHECK(sim::apply_to(state, command).steps(0).error() == kTooMuchWork);
@@ -277,11 +277,11 @@ TEST_CASE("collections: a transaction that goes through too many elements writes
 }
 
 TEST_CASE("script: the largest value is read beside short answers, as in a transaction") {
-  AtomicState state{std::string(kValueBytesMax, 'v')};
+  KeyState state{std::string(kValueBytesMax, 'v')};
   const std::string bulk = "$16777216\r\n" + *state.value + "\r\n";
-  for (const pb::AtomicStep& read :
+  for (const pb::Step& read :
        {call_step({"GET", "k"}), script_step("return redis.call('GET', KEYS[1])", {"k"})}) {
-    pb::AtomicCommand command;
+    pb::StepList command;
     for (int i = 0; i < 4000; ++i) *command.add_steps() = call_step({"STRLEN", "k"});
     *command.add_steps() = read;
     CHECK((sim::apply_to(state, command).steps(4000).value() == bulk));
@@ -292,10 +292,10 @@ TEST_CASE("script: the largest value is read beside short answers, as in a trans
 }
 
 TEST_CASE("collections: a pop whose reply has no permit is undone") {
-  AtomicState state;
+  KeyState state;
   run(call_step({"RPUSH", "k", std::string(200, 'x')}), state);
-  const AtomicState before = state;
-  pb::AtomicCommand command;
+  const KeyState before = state;
+  pb::StepList command;
   *command.add_steps() = call_step({"LPOP", "k"});
   command.set_returned_bytes_max(100);
   CHECK(sim::apply_to(state, command).refused_bytes() > 200);

@@ -21,7 +21,7 @@ TEST_CASE("atomic commands: each is one request") {
         command({"SET", "a", "v", "GET"}), command({"DELIFEQ", "a", "v"})}) {
     talk.session.on_bytes(bytes);
     REQUIRE(talk.node.running.size() == 1);
-    const auto& request = std::get<node::AtomicRequest>(talk.node.running[0].request);
+    const auto& request = std::get<node::StepsRequest>(talk.node.running[0].request);
     CHECK(request.key == "a");
     CHECK(request.command.steps_size() == 1);
     talk.answer_all();
@@ -40,7 +40,7 @@ TEST_CASE("atomic commands: each has the connection's level for writes") {
         command({"SET", "a", "3", "KEEPTTL"}), command({"GETDEL", "a"}),
         command({"MULTI"}) + command({"DEL", "a"}) + command({"EXEC"})}) {
     talk.session.on_bytes(bytes);
-    CHECK(std::get<node::AtomicRequest>(talk.node.running.at(0).request).level.kind ==
+    CHECK(std::get<node::StepsRequest>(talk.node.running.at(0).request).level.kind ==
           node::Level::kAll);
     talk.answer_all();
   }
@@ -113,7 +113,7 @@ TEST_CASE("atomic commands: a step tells what the Node has to know before it run
   const auto command_for = [](std::initializer_list<std::string_view> arguments) {
     Talk talk;
     talk.session.on_bytes(command(arguments));
-    return std::get<node::AtomicRequest>(talk.node.running.at(0).request).command;
+    return std::get<node::StepsRequest>(talk.node.running.at(0).request).command;
   };
   CHECK(command_for({"INCR", "k"}).returned_bytes_max() == 0);
   CHECK(command_for({"SET", "k", "v", "NX"}).returned_bytes_max() == 0);

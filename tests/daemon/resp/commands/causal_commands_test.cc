@@ -17,7 +17,7 @@ node::Request request_of(std::initializer_list<std::string_view> arguments) {
 }
 
 TEST_CASE("causal commands: TORC.GETV answers the context and then the values") {
-  CHECK(std::get<node::GetRequest>(request_of({"TORC.GETV", "k"})).wanted ==
+  CHECK(std::get<node::RecordRequest>(request_of({"TORC.GETV", "k"})).wanted ==
         node::ValueKind::kCausal);
   CHECK(answer_to({"TORC.GETV", "k"}, node::CausalReply{"c0", {"a", "bc"}}) ==
         "*3\r\n$2\r\nc0\r\n$1\r\na\r\n$2\r\nbc\r\n");
@@ -62,12 +62,12 @@ TEST_CASE("causal commands: a context has a limit") {
 }
 
 TEST_CASE("causal commands: TYPE, EXISTS, TTL and MGET take keys of both kinds") {
-  node::GetReply reply;
+  node::RecordReply reply;
   reply.found = true;
   reply.type = node::ValueType::kCausal;
   CHECK(answer_to({"TYPE", "k"}, reply) == "+causal\r\n");
   for (const char* name : {"TYPE", "EXISTS", "TTL", "MGET"}) {
-    CHECK(std::get<node::GetRequest>(request_of({name, "k"})).wanted == node::ValueKind::kAny);
+    CHECK(std::get<node::RecordRequest>(request_of({name, "k"})).wanted == node::ValueKind::kAny);
   }
 }
 

@@ -187,7 +187,7 @@ TEST_CASE("keys: levels hold for the connection, or for one request") {
                         command({"TORC.DEL", "c"}));
   REQUIRE(talk.node.running.size() == 5);
   const auto read_kind = [&](size_t i) {
-    return std::get<node::GetRequest>(talk.node.running[i].request).level.kind;
+    return std::get<node::RecordRequest>(talk.node.running[i].request).level.kind;
   };
   const auto write_level = [&](size_t i) {
     return std::get<node::PutRequest>(talk.node.running[i].request).level;
@@ -221,7 +221,7 @@ TEST_CASE("keys: the level linear takes the same requests as any other") {
   talk.session.on_bytes(command({"SET", "a", "1"}) + command({"GET", "b"}));
   CHECK(std::holds_alternative<node::PutRequest>(talk.node.running.at(0).request));
   talk.answer(0);
-  CHECK(std::holds_alternative<node::GetRequest>(talk.node.running.at(0).request));
+  CHECK(std::holds_alternative<node::RecordRequest>(talk.node.running.at(0).request));
 }
 
 TEST_CASE("keys: one read tells a value and its expiry") {

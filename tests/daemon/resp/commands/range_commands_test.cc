@@ -36,7 +36,7 @@ TEST_CASE("ranges: GETRANGE is a plain read, and counts from either end") {
   Talk talk;
   talk.say({"SET", "k", "hello"});
   talk.session.on_bytes(command({"GETRANGE", "none", "0", "-1"}));
-  CHECK(std::holds_alternative<node::GetRequest>(talk.node.running.at(0).request));
+  CHECK(std::holds_alternative<node::RecordRequest>(talk.node.running.at(0).request));
   talk.answer_all();
   CHECK(talk.take() == "$0\r\n\r\n");
   CHECK(talk.say({"GETRANGE", "k", "0", "x"}).starts_with("-ERR value is not an integer"));

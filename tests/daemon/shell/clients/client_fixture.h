@@ -64,12 +64,12 @@ class Daemon : public CommandSink {
     } else if (auto* put = std::get_if<node::PutRequest>(&request)) {
       values_[put->key] = put->value;
       answers_.emplace_back(id, node::PutReply{});
-    } else if (const auto* get = std::get_if<node::GetRequest>(&request)) {
+    } else if (const auto* get = std::get_if<node::RecordRequest>(&request)) {
       if (get->key == "broken") {
         answers_.emplace_back(id, node::ErrorReply{node::ErrorReply::kTimeout, "late"});
         return;
       }
-      node::GetReply reply;
+      node::RecordReply reply;
       const auto at = values_.find(get->key);
       reply.found = at != values_.end();
       if (reply.found && at->second.size() > get->bytes_max) {

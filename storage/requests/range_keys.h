@@ -1,5 +1,5 @@
-// PageKeys: the keys of a page (page.h) with their records, in one string that crosses the network
-// as it is. Each key and each record stands behind its length (varint.h). A plain value.
+// RangeKeys: the keys of a range (read_range.h) with their records, in one string that crosses the
+// network as it is. Each key and each record stands behind its length (varint.h). A plain value.
 #pragma once
 
 #include <cstddef>
@@ -12,7 +12,7 @@
 
 namespace torc::storage {
 
-class PageKeys {
+class RangeKeys {
  public:
   struct Entry {
     std::string_view key;
@@ -41,8 +41,8 @@ class PageKeys {
     bool is_at_end_ = false;
   };
 
-  PageKeys() = default;
-  explicit PageKeys(std::string bytes) : bytes_(std::move(bytes)) {}
+  RangeKeys() = default;
+  explicit RangeKeys(std::string bytes) : bytes_(std::move(bytes)) {}
 
   void add(std::string_view key, std::string_view record) {
     append_piece(bytes_, key);

@@ -1,4 +1,4 @@
-#include "daemon/node/scans/pages.h"
+#include "daemon/node/scans/range_fetcher.h"
 
 #include <algorithm>
 #include <utility>
@@ -10,16 +10,16 @@ constexpr Duration kOthersAfterMin = std::chrono::milliseconds(5);
 
 }  // namespace
 
-void Pages::read(uint32_t partition, PageQuery query, InnerRequests::Then then) {
+void RangeFetcher::read(uint32_t partition, RangeQuery query, InnerRequests::Then then) {
   start({runtime_.inner.expect(std::move(then)), std::move(query), runtime_.now.at, Round(links_)},
         partition);
 }
 
-void Pages::start(Reading moved, uint32_t partition) {
+void RangeFetcher::start(Reading moved, uint32_t partition) {
   const uint64_t operation = ++last_id_;
   Reading& reading = readings_.emplace(operation, std::move(moved)).first->second;
   reading.round.address(partition, Rule::kJointReads, reading.query.left_out);
-  reading.pages.clear();
+  reading.ranges.clear();
   const auto quorum = reading.round.quorum_of(reading.query.level);
   if (!quorum) return end(operation, ErrorReply{ErrorReply::kError, quorum.error()});
   const ReplicaSet living = reading.round.reachable();
@@ -28,7 +28,7 @@ void Pages::start(Reading moved, uint32_t partition) {
   ask(operation, reading);
 }
 
-void Pages::restart(bool all) {
+void RangeFetcher::restart(bool all) {
   std::vector<uint64_t> outdated;
   for (const auto& [operation, reading] : readings_) {
     if (all || reading.round.is_outdated(cluster_.newest_view().last_flush(reading.query.database)))
@@ -41,7 +41,7 @@ void Pages::restart(bool all) {
   }
 }
 
-ReplicaSet Pages::first_owners(const Reading& reading) const {
+ReplicaSet RangeFetcher::first_owners(const Reading& reading) const {
   const Round& round = reading.round;
   const ReplicaSet fastest = round.fastest(reading.quorum);
   bool has_silent = false;
@@ -50,7 +50,7 @@ ReplicaSet Pages::first_owners(const Reading& reading) const {
   return has_silent ? round.reachable() : fastest;
 }
 
-void Pages::ask(uint64_t operation, Reading& reading) {
+void RangeFetcher::ask(uint64_t operation, Reading& reading) {
   Round& round = reading.round;
   round.judge_liveness();
   if (!reading.quorum.is_met_by(round.reachable() | round.answered)) {
@@ -58,7 +58,7 @@ void Pages::ask(uint64_t operation, Reading& reading) {
       return end(operation, *std::move(error));
     return wake_after(operation, reading, kRetrySoon);
   }
-  const PageQuery& query = reading.query;
+  const RangeQuery& query = reading.query;
   const Instant now = runtime_.now.at;
   const ReplicaSet owners = round.asked == 0 ? first_owners(reading)
                                              : round.reachable() & ~round.answered & ~round.failed;
@@ -67,24 +67,24 @@ void Pages::ask(uint64_t operation, Reading& reading) {
     const NodeId member = round.link(owner).member;
     const Duration limit = round_trips_.limit(member, now);
     usual = std::max(usual, limit);
-    // A second page behind one that is still in a queue would make a slow link slower.
+    // A second range behind one that is still in a queue would make a slow link slower.
     const Instant repeat_at =
         std::min(std::max(reading.began, heard_at_[member]) + std::max(limit, kResendAfter),
                  reading.began + request_timeout(*cluster_.view) / 2);
     if ((round.awaited() >> owner & 1) != 0 && now < repeat_at) return;
     pb::Envelope message;
-    pb::PageRequest& page = *message.mutable_page();
-    page.set_operation(operation);
-    page.set_epoch(round.epoch());
-    page.set_partition(round.partition());
-    page.set_from(query.from);
-    page.set_count(query.keys_max);
-    page.set_is_repeated((round.asked >> owner & 1) != 0);
-    if (query.database) page.set_database(*query.database);
-    if (query.after) page.set_after(*query.after);
+    pb::RangeRequest& range = *message.mutable_range();
+    range.set_operation(operation);
+    range.set_epoch(round.epoch());
+    range.set_partition(round.partition());
+    range.set_from(query.from);
+    range.set_count(query.keys_max);
+    range.set_is_repeated((round.asked >> owner & 1) != 0);
+    if (query.database) range.set_database(*query.database);
+    if (query.after) range.set_after(*query.after);
     // Else a few live keys among many expired ones would take a round trip for each `count` of
     // those.
-    if (!query.wants_differences) page.set_now_ms(expiry_.past_ms());
+    if (!query.wants_differences) range.set_now_ms(expiry_.past_ms());
     runtime_.send_to(member, cluster_.address_of(member), Channel::kStream, message);
   });
   round.asked |= owners;
@@ -94,8 +94,8 @@ void Pages::ask(uint64_t operation, Reading& reading) {
                  : std::clamp(now - reading.began, kResendAfter, 4 * kResendAfter));
 }
 
-void Pages::on_reply(pb::Envelope& message) {
-  pb::PageReply& reply = *message.mutable_page_reply();
+void RangeFetcher::on_reply(pb::Envelope& message) {
+  pb::RangeReply& reply = *message.mutable_range_reply();
   silent_.erase(NodeId{message.from()});
   heard_at_[{message.from()}] = runtime_.now.at;
   const auto at = readings_.find(reply.operation());
@@ -114,18 +114,18 @@ void Pages::on_reply(pb::Envelope& message) {
   (reply.status() == pb::OK ? round.answered : round.failed) |= 1u << *owner;
   if (reply.status() == pb::OK) {
     round_trips_.note({message.from()}, runtime_.now.at - reading.began, runtime_.now.at);
-    storage::ReadPageResult& page = reading.pages.emplace_back();
-    page.next = reply.next();
-    page.keys = storage::PageKeys(std::move(*reply.mutable_keys()));
-    page.is_cut = reply.is_cut() && !page.keys.empty();
+    storage::ReadRangeResult& range = reading.ranges.emplace_back();
+    range.next = reply.next();
+    range.keys = storage::RangeKeys(std::move(*reply.mutable_keys()));
+    range.is_cut = reply.is_cut() && !range.keys.empty();
     reading.past_ms = std::max(reading.past_ms, expiry_.past_by(reply.expiry_floor()));
   }
   advance(at->first, reading);
 }
 
-void Pages::advance(uint64_t operation, Reading& reading) {
+void RangeFetcher::advance(uint64_t operation, Reading& reading) {
   const Round& round = reading.round;
-  const PageQuery& query = reading.query;
+  const RangeQuery& query = reading.query;
   const bool is_overdue = runtime_.now.at >= reading.began + request_timeout(*cluster_.view);
   if (!reading.quorum.is_met_by(round.all() & ~round.failed))
     return end(operation,
@@ -134,17 +134,17 @@ void Pages::advance(uint64_t operation, Reading& reading) {
     if (is_overdue) end(operation, ErrorReply{ErrorReply::kTimeout, round.who_answered()});
     return;
   }
-  if (query.wants_differences) return end(operation, find_differences(reading.pages));
+  if (query.wants_differences) return end(operation, find_differences(reading.ranges));
   // Below a majority a read promises nothing.
   if (!expiry_.now_ms() && round.majority().is_met_by(round.answered) &&
-      expires_after(reading.pages, expiry_.floor())) {
+      expires_after(reading.ranges, expiry_.floor())) {
     if (is_overdue || time_.has_no_time) end(operation, no_time_error());
     return;
   }
-  end(operation, join_pages(reading.pages, query, std::max(expiry_.past_ms(), reading.past_ms)));
+  end(operation, join_ranges(reading.ranges, query, std::max(expiry_.past_ms(), reading.past_ms)));
 }
 
-void Pages::on_deadline(uint64_t cookie) {
+void RangeFetcher::on_deadline(uint64_t cookie) {
   advance(cookie, readings_.at(cookie));
   const auto at = readings_.find(cookie);
   if (at == readings_.end()) return;
@@ -154,14 +154,14 @@ void Pages::on_deadline(uint64_t cookie) {
   ask(cookie, reading);
 }
 
-void Pages::wake_after(uint64_t operation, Reading& reading, Duration delay) {
+void RangeFetcher::wake_after(uint64_t operation, Reading& reading, Duration delay) {
   runtime_.deadlines.cancel(reading.timer);
   reading.timer = runtime_.deadlines.set(
       std::min(runtime_.now.at + delay, reading.began + request_timeout(*cluster_.view)), *this,
       operation);
 }
 
-void Pages::end(uint64_t operation, Reply reply) {
+void RangeFetcher::end(uint64_t operation, Reply reply) {
   const auto ended = readings_.extract(operation);
   runtime_.deadlines.cancel(ended.mapped().timer);
   runtime_.reply(ended.mapped().id, std::move(reply));

@@ -1,28 +1,28 @@
-#include "daemon/node/replica/page_server.h"
+#include "daemon/node/replica/range_server.h"
 
 #include <algorithm>
 #include <utility>
 
 namespace torc::node {
 
-void PageServer::on_request(const pb::Envelope& message) {
-  // The cost of one page, whatever the reader wants.
+void RangeServer::on_request(const pb::Envelope& message) {
+  // The cost of one range, whatever the reader wants.
   constexpr uint32_t kKeysMax = 1000;
   constexpr uint32_t kBytesMax = 64 * 1024;
-  const pb::PageRequest& page = message.page();
+  const pb::RangeRequest& range = message.range();
   const Pending request{
-      {{message.from()}, Address::from_bytes(message.sender()), page.epoch()},
-      page.operation(),
-      page.partition(),
+      {{message.from()}, Address::from_bytes(message.sender()), range.epoch()},
+      range.operation(),
+      range.partition(),
       runtime_.now.at,
-      page.has_database() ? std::optional(page.database() % storage::kDatabases) : std::nullopt};
+      range.has_database() ? std::optional(range.database() % storage::kDatabases) : std::nullopt};
   const Asker& asker = request.asker;
   if (asker.epoch > cluster_.view->epoch()) hooks_.behind(asker.address, asker.epoch);
   const auto is_same = [&](const auto& other) {
     return other.second.operation == request.operation && other.second.asker.id == asker.id;
   };
-  if (page.is_repeated() &&
-      (runtime_.parcels.is_on_offer(asker.address, pb::Envelope::kPageReply, request.operation) ||
+  if (range.is_repeated() &&
+      (runtime_.parcels.is_on_offer(asker.address, pb::Envelope::kRangeReply, request.operation) ||
        std::ranges::any_of(pending_, is_same))) {
     return;
   }
@@ -34,37 +34,37 @@ void PageServer::on_request(const pb::Envelope& message) {
     return reply(request, pb::BUSY);
   }
   ++runtime_.metrics.replica_reads;
-  storage::ReadPage read{page.partition(), page.from(), std::min(page.count(), kKeysMax),
-                         kBytesMax};
-  read.now_ms = page.now_ms();
+  storage::ReadRange read{range.partition(), range.from(), std::min(range.count(), kKeysMax),
+                          kBytesMax};
+  read.now_ms = range.now_ms();
   read.database = request.database;
-  if (page.has_after()) read.after = page.after().substr(0, kStoredKeyBytesMax);
+  if (range.has_after()) read.after = range.after().substr(0, kStoredKeyBytesMax);
   pending_.emplace(++last_cookie_, request);
   runtime_.submit(*this, last_cookie_, std::move(read));
 }
 
-void PageServer::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
+void RangeServer::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
   const Pending request = pending_.extract(cookie).mapped();
   guard_.watch(request.since, false, result.status);
   disk_.note_read(request.partition, result.status, false);
   if (request.asker.epoch < cluster_.view->last_flush(request.database))
     return reply(request, pb::BUSY);
   if (result.status.ok())
-    return reply(request, pb::OK, std::get<storage::ReadPageResult>(std::move(result.value)));
+    return reply(request, pb::OK, std::get<storage::ReadRangeResult>(std::move(result.value)));
   reply(request, result.status.code() == StatusCode::kBusy ? pb::BUSY : pb::STORAGE_ERROR);
 }
 
-void PageServer::reply(const Pending& request, pb::ReplicaStatus status,
-                       storage::ReadPageResult page) {
+void RangeServer::reply(const Pending& request, pb::ReplicaStatus status,
+                        storage::ReadRangeResult range) {
   pb::Envelope message;
-  pb::PageReply& reply = *message.mutable_page_reply();
+  pb::RangeReply& reply = *message.mutable_range_reply();
   reply.set_operation(request.operation);
   reply.set_status(status);
   reply.set_epoch(cluster_.view->epoch());
   reply.set_expiry_floor(expiry_.floor());
-  reply.set_next(page.next);
-  reply.set_is_cut(page.is_cut);
-  reply.set_keys(page.keys.take_bytes());
+  reply.set_next(range.next);
+  reply.set_is_cut(range.is_cut);
+  reply.set_keys(range.keys.take_bytes());
   runtime_.send_to(request.asker.id, request.asker.address, Channel::kStream, message);
 }
 

@@ -1,4 +1,4 @@
-// Settler: settles the keys of a partition whose owners differ, before a merged copy of it is
+// MergeHealer: heals the keys of a partition whose owners differ, before a merged copy of it is
 // confirmed (Rule::kSettleMerged). The copy has the newest record of its sources. That may be a
 // write that has failed, and with the copy a majority of the new owners would hold it. Driven by
 // its Node.
@@ -13,13 +13,14 @@
 
 namespace torc::node {
 
-class Settler {
+class MergeHealer {
  public:
-  Settler(Runtime& runtime, const ClusterState& cluster, const HealthState& health, Healer& healer)
+  MergeHealer(Runtime& runtime, const ClusterState& cluster, const HealthState& health,
+              Healer& healer)
       : runtime_(runtime), cluster_(cluster), health_(health), healer_(healer) {}
 
   // `then` is called later, also if no round can be had: the move is then what mends the partition.
-  void settle(uint32_t partition, std::function<void()> then);
+  void heal(uint32_t partition, std::function<void()> then);
 
  private:
   struct Order {

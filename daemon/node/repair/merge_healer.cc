@@ -1,4 +1,4 @@
-#include "daemon/node/repair/settler.h"
+#include "daemon/node/repair/merge_healer.h"
 
 #include <algorithm>
 #include <set>
@@ -10,7 +10,7 @@ namespace torc::node {
 namespace {
 
 constexpr size_t kWalksMax = 4;  // partitions at once
-constexpr uint32_t kPageKeys = 256;
+constexpr uint32_t kRangeKeys = 256;
 
 // Damaged and full disks stay so until an operator acts.
 bool is_over(const Reply& reply) {
@@ -21,12 +21,12 @@ bool is_over(const Reply& reply) {
 
 }  // namespace
 
-void Settler::settle(uint32_t partition, std::function<void()> then) {
+void MergeHealer::heal(uint32_t partition, std::function<void()> then) {
   waiting_.push_back({partition, std::move(then)});
   if (workers_.size() < kWalksMax) workers_.start(work_off());
 }
 
-Task<> Settler::work_off() {
+Task<> MergeHealer::work_off() {
   while (!waiting_.empty()) {
     const Order order = std::move(waiting_.front());
     waiting_.pop_front();
@@ -36,27 +36,27 @@ Task<> Settler::work_off() {
   }
 }
 
-Task<> Settler::walk(uint32_t partition) {
-  PageQuery page{.keys_max = kPageKeys};
+Task<> MergeHealer::walk(uint32_t partition) {
+  RangeQuery range{.keys_max = kRangeKeys};
   while (has_old_majority(partition)) {
-    page.left_out = left_out(partition);
-    const Reply reply = co_await healer_.find_differences(partition, page);
+    range.left_out = left_out(partition);
+    const Reply reply = co_await healer_.find_differences(partition, range);
     const auto* const found = std::get_if<ScanReply>(&reply);
     if (found == nullptr) {
       if (is_over(reply)) break;
-    } else if (co_await healer_.heal(found->keys, page.left_out, SIZE_MAX, is_over)) {
+    } else if (co_await healer_.heal(found->keys, range.left_out, SIZE_MAX, is_over)) {
       if (found->cursor >= storage::kPositionsEnd) break;
-      page.from = static_cast<uint32_t>(found->cursor);
-      page.after = found->after;
+      range.from = static_cast<uint32_t>(found->cursor);
+      range.after = found->after;
       continue;
     }
     co_await wait_for(runtime_, kResendAfter);
   }
 }
 
-std::vector<NodeId> Settler::left_out(uint32_t partition) const {
+std::vector<NodeId> MergeHealer::left_out(uint32_t partition) const {
   std::set<NodeId> members = health_.doubtful_members;
-  // Those beyond a cut link are like dead ones, but a minority that agrees has settled nothing.
+  // Those beyond a cut link are like dead ones, but a minority that agrees has decided nothing.
   const auto owners = cluster_.view->owners(partition);
   const auto reached = std::ranges::count_if(
       owners, [&](NodeId owner) { return health_.reaches(owner) && !members.contains(owner); });
@@ -65,7 +65,7 @@ std::vector<NodeId> Settler::left_out(uint32_t partition) const {
   return {members.begin(), members.end()};
 }
 
-bool Settler::has_old_majority(uint32_t partition) const {
+bool MergeHealer::has_old_majority(uint32_t partition) const {
   const ClusterView& view = *cluster_.view;
   const auto answering = std::ranges::count_if(view.owners(partition), [this](NodeId owner) {
     return cluster_.is_live(owner) && !health_.doubtful_members.contains(owner) &&

@@ -1,5 +1,5 @@
-// PageServer: lists the keys of this daemon's copy of a partition, a page at a time, for scans and
-// comparisons. Driven by its Node.
+// RangeServer: lists the keys of this daemon's copy of a partition, a range at a time, for scans
+// and comparisons. Driven by its Node.
 #pragma once
 
 #include <cstdint>
@@ -14,15 +14,15 @@
 
 namespace torc::node {
 
-class PageServer final : public Part {
+class RangeServer final : public Part {
  public:
-  // Beyond these a page is refused: scans go on without a slow owner, and would fill its queue.
+  // Beyond these a range is refused: scans go on without a slow owner, and would fill its queue.
   static constexpr size_t kWaitingMax = 2048;
   static constexpr Duration kWaitMax = std::chrono::seconds(1);
 
-  PageServer(Runtime& runtime, const ClusterState& cluster, DiskState& disk,
-             const ExpiryClock& expiry, const Ownership& ownership, DiskGuard& guard,
-             TopologyHooks& hooks)
+  RangeServer(Runtime& runtime, const ClusterState& cluster, DiskState& disk,
+              const ExpiryClock& expiry, const Ownership& ownership, DiskGuard& guard,
+              TopologyHooks& hooks)
       : runtime_(runtime),
         cluster_(cluster),
         disk_(disk),
@@ -44,7 +44,7 @@ class PageServer final : public Part {
     std::optional<Database> database;
   };
 
-  void reply(const Pending& request, pb::ReplicaStatus status, storage::ReadPageResult page = {});
+  void reply(const Pending& request, pb::ReplicaStatus status, storage::ReadRangeResult range = {});
 
   Runtime& runtime_;
   const ClusterState& cluster_;

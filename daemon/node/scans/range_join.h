@@ -1,4 +1,4 @@
-// What the pages of several owners of a partition say together. It ends where the first of them
+// What the ranges of several owners of a partition say together. It ends where the first of them
 // ends: behind that, a key may lack its deletion. Pure.
 #pragma once
 
@@ -13,7 +13,7 @@
 
 namespace torc::node {
 
-struct PageQuery {
+struct RangeQuery {
   uint32_t from = 0;  // the position to begin at (key_codec.h)
   uint32_t keys_max = 0;
   Level level{};
@@ -21,16 +21,16 @@ struct PageQuery {
   bool wants_differences = false;
   ValueKind wanted = ValueKind::kAny;
   std::vector<NodeId> left_out{};      // owners that are not asked
-  std::optional<std::string> after{};  // as in storage::ReadPage
+  std::optional<std::string> after{};  // as in storage::ReadRange
   std::optional<ValueType> type{};
   std::optional<Database> database{};  // none: all
 };
 
-using OwnersPages = std::span<const storage::ReadPageResult>;
+using OwnersRanges = std::span<const storage::ReadRangeResult>;
 
 // The keys that live at `now_ms`.
-ScanReply join_pages(OwnersPages pages, const PageQuery& query, uint64_t now_ms);
-ScanReply find_differences(OwnersPages pages);
-bool expires_after(OwnersPages pages, uint64_t ms);
+ScanReply join_ranges(OwnersRanges ranges, const RangeQuery& query, uint64_t now_ms);
+ScanReply find_differences(OwnersRanges ranges);
+bool expires_after(OwnersRanges ranges, uint64_t ms);
 
 }  // namespace torc::node

@@ -1,4 +1,4 @@
-#include "daemon/node/scans/page_join.h"
+#include "daemon/node/scans/range_join.h"
 
 #include <algorithm>
 #include <string_view>
@@ -13,10 +13,10 @@ namespace {
 
 using storage::RecordView;
 
-// Whether the key belongs to a later page.
-bool is_behind(std::string_view key, const ScanReply& page) {
+// Whether the key belongs to a later range.
+bool is_behind(std::string_view key, const ScanReply& range) {
   const uint64_t position = storage::position_of(key);
-  return position == page.cursor ? !page.after || key > *page.after : position > page.cursor;
+  return position == range.cursor ? !range.after || key > *range.after : position > range.cursor;
 }
 
 bool is_stored_before(std::string_view key, std::string_view other) {
@@ -24,15 +24,15 @@ bool is_stored_before(std::string_view key, std::string_view other) {
          std::pair(storage::position_of(key), key) < std::pair(storage::position_of(other), other);
 }
 
-ScanReply empty_page(OwnersPages pages) {
+ScanReply empty_range(OwnersRanges ranges) {
   ScanReply reply{.cursor = storage::kPositionsEnd, .keys = {}};
-  for (const storage::ReadPageResult& page : pages) {
-    if (page.is_cut && !is_behind(page.keys.last_key(), reply)) {
-      reply.after = page.keys.last_key();
+  for (const storage::ReadRangeResult& range : ranges) {
+    if (range.is_cut && !is_behind(range.keys.last_key(), reply)) {
+      reply.after = range.keys.last_key();
       reply.cursor = storage::position_of(*reply.after);
-    } else if (!page.is_cut && page.next <= reply.cursor) {
+    } else if (!range.is_cut && range.next <= reply.cursor) {
       reply.after.reset();
-      reply.cursor = page.next;
+      reply.cursor = range.next;
     }
   }
   return reply;
@@ -41,13 +41,13 @@ ScanReply empty_page(OwnersPages pages) {
 // Visits each key up to the end of `joined`, in storage order, with the records of those owners
 // that have one.
 template <typename Visit>
-void merge_pages(OwnersPages pages, const ScanReply& joined, Visit visit) {
-  std::vector<storage::PageKeys::Iterator> heads;
-  heads.reserve(pages.size());
-  for (const storage::ReadPageResult& page : pages) heads.push_back(page.keys.begin());
+void merge_ranges(OwnersRanges ranges, const ScanReply& joined, Visit visit) {
+  std::vector<storage::RangeKeys::Iterator> heads;
+  heads.reserve(ranges.size());
+  for (const storage::ReadRangeResult& range : ranges) heads.push_back(range.keys.begin());
   std::vector<std::string_view> records;
   while (true) {
-    std::erase_if(heads, [](const auto& head) { return head == storage::PageKeys::end(); });
+    std::erase_if(heads, [](const auto& head) { return head == storage::RangeKeys::end(); });
     if (heads.empty()) return;
     std::string_view key = heads.front()->key;
     for (const auto& head : std::span(heads).subspan(1)) {
@@ -59,7 +59,7 @@ void merge_pages(OwnersPages pages, const ScanReply& joined, Visit visit) {
       records.push_back(head->record);
       ++head;
     }
-    if (records.size() < pages.size() && is_behind(key, joined)) return;
+    if (records.size() < ranges.size() && is_behind(key, joined)) return;
     visit(key, std::span<const std::string_view>(records));
   }
 }
@@ -70,16 +70,16 @@ bool are_alike(std::span<const std::string_view> records) {
 
 }  // namespace
 
-ScanReply find_differences(OwnersPages pages) {
-  ScanReply reply = empty_page(pages);
-  merge_pages(pages, reply, [&](std::string_view key, std::span<const std::string_view> records) {
-    if (records.size() < pages.size() || !are_alike(records)) reply.keys.emplace_back(key);
+ScanReply find_differences(OwnersRanges ranges) {
+  ScanReply reply = empty_range(ranges);
+  merge_ranges(ranges, reply, [&](std::string_view key, std::span<const std::string_view> records) {
+    if (records.size() < ranges.size() || !are_alike(records)) reply.keys.emplace_back(key);
   });
   return reply;
 }
 
-ScanReply join_pages(OwnersPages pages, const PageQuery& query, uint64_t now_ms) {
-  ScanReply reply = empty_page(pages);
+ScanReply join_ranges(OwnersRanges ranges, const RangeQuery& query, uint64_t now_ms) {
+  ScanReply reply = empty_range(ranges);
   const auto list = [&](std::string_view key, const RecordView& record) {
     if (!takes(query.wanted, record.has_siblings())) return;
     if (!record.lock.empty()) {
@@ -88,7 +88,7 @@ ScanReply join_pages(OwnersPages pages, const PageQuery& query, uint64_t now_ms)
       reply.keys.emplace_back(key);
     }
   };
-  merge_pages(pages, reply, [&](std::string_view key, std::span<const std::string_view> records) {
+  merge_ranges(ranges, reply, [&](std::string_view key, std::span<const std::string_view> records) {
     if (storage::is_internal(key)) return;
     if (query.database && storage::database_of(key) != query.database) return;
     if (are_alike(records)) {
@@ -106,9 +106,9 @@ ScanReply join_pages(OwnersPages pages, const PageQuery& query, uint64_t now_ms)
   return reply;
 }
 
-bool expires_after(OwnersPages pages, uint64_t ms) {
-  for (const storage::ReadPageResult& page : pages) {
-    for (const auto& [key, encoded] : page.keys) {
+bool expires_after(OwnersRanges ranges, uint64_t ms) {
+  for (const storage::ReadRangeResult& range : ranges) {
+    for (const auto& [key, encoded] : range.keys) {
       if (RecordView::parse(encoded).value_or(RecordView()).expires_at() > ms) return true;
     }
   }

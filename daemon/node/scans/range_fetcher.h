@@ -1,6 +1,6 @@
-// Pages: reads the next keys of a partition from its owners, for a scan or a comparison. It joins
-// what the level's number of them answer, as far as all of these have looked, so that a key whose
-// write was acknowledged is not missed. Driven by its Node.
+// RangeFetcher: reads the next keys of a partition from its owners, for a scan or a comparison. It
+// joins what the level's number of them answer, as far as all of these have looked, so that a key
+// whose write was acknowledged is not missed. Driven by its Node.
 #pragma once
 
 #include <cstdint>
@@ -10,15 +10,15 @@
 
 #include "daemon/node/base/shared/topology_hooks.h"
 #include "daemon/node/owners/round.h"
-#include "daemon/node/scans/page_join.h"
+#include "daemon/node/scans/range_join.h"
 #include "daemon/node/time/expiry_clock.h"
 
 namespace torc::node {
 
-class Pages final : public Part {
+class RangeFetcher final : public Part {
  public:
-  Pages(Runtime& runtime, const ClusterState& cluster, const TimeState& time,
-        const ExpiryClock& expiry, Links& links, Redialer& redialer, TopologyHooks& hooks)
+  RangeFetcher(Runtime& runtime, const ClusterState& cluster, const TimeState& time,
+               const ExpiryClock& expiry, Links& links, Redialer& redialer, TopologyHooks& hooks)
       : runtime_(runtime),
         cluster_(cluster),
         time_(time),
@@ -30,7 +30,7 @@ class Pages final : public Part {
 
   // `then` gets a ScanReply whose cursor is the position to go on at, or an error; not before this
   // returns.
-  void read(uint32_t partition, PageQuery query, InnerRequests::Then then);
+  void read(uint32_t partition, RangeQuery query, InnerRequests::Then then);
 
   void on_reply(pb::Envelope& message);
   void on_deadline(uint64_t cookie) override;
@@ -40,11 +40,11 @@ class Pages final : public Part {
  private:
   struct Reading {
     RequestId id;
-    PageQuery query;
+    RangeQuery query;
     Instant began;
     Round round;
     Quorum quorum{};
-    std::vector<storage::ReadPageResult> pages{};
+    std::vector<storage::ReadRangeResult> ranges{};
     uint64_t past_ms = 0;  // the highest ExpiryClock::past_by() of the replies
     Deadlines::Handle timer = 0;
   };
@@ -67,8 +67,8 @@ class Pages final : public Part {
   std::map<uint64_t, Reading> readings_;  // by operation
   uint64_t last_id_;
   RoundTrips round_trips_;
-  std::map<NodeId, Instant> heard_at_;  // their last pages
-  std::set<NodeId> silent_;             // were late with a page, and have sent none since
+  std::map<NodeId, Instant> heard_at_;  // their last ranges
+  std::set<NodeId> silent_;             // were late with a range, and have sent none since
 };
 
 }  // namespace torc::node

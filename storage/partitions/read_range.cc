@@ -1,4 +1,4 @@
-#include "storage/partitions/page.h"
+#include "storage/partitions/read_range.h"
 
 #include <utility>
 
@@ -26,7 +26,7 @@ std::string encode_outline(RecordView record) {
 }
 
 // Only a comparison needs the log of writes, which is most of a tombstone.
-void add_outline(PageKeys& keys, const StoredRecord& stored, const ReadPage& request) {
+void add_outline(RangeKeys& keys, const StoredRecord& stored, const ReadRange& request) {
   RecordView record = stored.record;
   if (request.now_ms != 0) record.log = {};
   if (request.shows_first_expiry)
@@ -40,13 +40,13 @@ void add_outline(PageKeys& keys, const StoredRecord& stored, const ReadPage& req
 
 }  // namespace
 
-Result<ReadPageResult> read_page(Engine& engine, const ReadPage& request) {
-  ReadPageResult page;
+Result<ReadRangeResult> read_range(Engine& engine, const ReadRange& request) {
+  ReadRangeResult range;
   size_t read_bytes = 0;
   size_t counted = 0;
   const auto is_full = [&] {
     return read_bytes > 0 &&
-           (counted >= request.keys_max || page.keys.bytes() >= request.bytes_max ||
+           (counted >= request.keys_max || range.keys.bytes() >= request.bytes_max ||
             read_bytes >= kReadBytesMax);
   };
   std::optional<uint32_t> met_pages;  // of a collection, at this position
@@ -57,9 +57,9 @@ Result<ReadPageResult> read_page(Engine& engine, const ReadPage& request) {
       return false;
     }
     counted += request.now_ms == 0 || stored.record.is_live(request.now_ms);
-    add_outline(page.keys, stored, request);
-    page.is_cut = page.keys.bytes() >= kPositionBytesMax;
-    return !page.is_cut;
+    add_outline(range.keys, stored, request);
+    range.is_cut = range.keys.bytes() >= kPositionBytesMax;
+    return !range.is_cut;
   };
   auto next = visit_records(engine, request.partition, request.from, kPositionsEnd, is_full, visit,
                             request.after);
@@ -68,8 +68,8 @@ Result<ReadPageResult> read_page(Engine& engine, const ReadPage& request) {
                          is_full, visit, behind_page_keys());
   }
   if (!next) return std::unexpected(next.error());
-  page.next = *next;
-  return page;
+  range.next = *next;
+  return range;
 }
 
 }  // namespace torc::storage
