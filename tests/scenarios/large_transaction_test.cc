@@ -157,21 +157,19 @@ TEST_CASE("large transactions: the decision has more time than that of a small o
   story.run_for(seconds(1));
   Words keys;
   for (int i = 0; i < 30'000; ++i) keys.push_back("k" + std::to_string(i));
-  const auto set_syncs = [&](Duration time) {
-    story.node(1).disk().config().sync_min = story.node(1).disk().config().sync_max = time;
-  };
   // So the intents use up the time that it has for its keys.
-  set_syncs(milliseconds(250));
+  DiskConfig& disk = story.node(1).disk().config();
+  disk.sync_min = disk.sync_max = milliseconds(250);
+  disk.outliers = 0;
   story.more_time = seconds(60);
   const uint64_t intents = story.node(0).metrics().replica_merges + keys.size();
   std::optional<bool> is_done;
   story.submit(0, set_all(keys, "1"), [&](auto* reply) { is_done = is_served(reply); });
   while (!is_done && story.node(0).metrics().replica_merges <= intents)
     story.run_for(std::chrono::microseconds(20));
-  set_syncs(Cluster::kRequestTimeout + seconds(2));
-  story.run_for(seconds(1));
-  set_syncs(milliseconds(1));
-  story.run_for(Cluster::kRequestTimeout);
+  disk.sync_min = disk.sync_max = milliseconds(1);
+  story.network().stall_streams(1, 0, Cluster::kRequestTimeout + seconds(2));
+  story.run_for(Cluster::kRequestTimeout + seconds(1));
   CHECK(!is_done);
   REQUIRE(story.run_until([&] { return is_done.has_value(); }, seconds(30)));
   CHECK(is_done == true);

@@ -76,9 +76,18 @@ def questions():
     for command in ("EVAL", "EVAL_RO"):
         expect("KEYS", ask(command, "return redis.call('KEYS', 'a*')", 0), [b"a"])
     expect("own writes", ask("EVAL", "redis.call('RENAME', 'a', 'aa') return redis.call('KEYS', 'a*')", 0), [b"aa"])
-    expect("SCAN", ask("EVAL", "return redis.call('SCAN', 0, 'MATCH', 'b', 'COUNT', 1e6)", 1, "b"), [b"0", [b"b"]])
-    scan = "redis.call('SETBIT', KEYS[1], 1e6, 1) return redis.call('SCAN', 0, 'MATCH', 'p*', 'TYPE', 'string', 'COUNT', 1e6)"
-    expect("a string in pages", ask("EVAL", scan, 1, "paged"), [b"0", [b"paged"]])
+    # One call ends after some time, however large its COUNT is.
+    scan = """
+        local cursor, found = '0', {}
+        repeat
+          local step = redis.call('SCAN', cursor, 'COUNT', 1e6, unpack(ARGV))
+          cursor = step[1]
+          for _, key in ipairs(step[2]) do table.insert(found, key) end
+        until cursor == '0'
+        return found"""
+    expect("SCAN", ask("EVAL", scan, 1, "b", "MATCH", "b"), [b"b"])
+    scan = "redis.call('SETBIT', KEYS[1], 1e6, 1)" + scan
+    expect("a string in pages", ask("EVAL", scan, 1, "paged", "MATCH", "p*", "TYPE", "string"), [b"paged"])
     expect("a wrong cursor", ask("EVAL", "return redis.pcall('SCAN', 'x')", 0), "-ERR invalid cursor")
     expect("DBSIZE", ask("EVAL", "local n = redis.call('DBSIZE') redis.call('SET', 'c', 1) return redis.call('DBSIZE') - n", 0), 1)
     expect("INFO", b"connected_clients:0" in ask("EVAL", "return redis.call('INFO', 'clients')", 0), False)
@@ -87,8 +96,9 @@ def questions():
     subscriber("SUBSCRIBE", "news")
     expect("PUBSUB", ask("EVAL", "return redis.call('PUBSUB', 'NUMSUB', 'news')", 0), [b"news", 1])
     expect("KEYS alone in a transaction", transaction(ask, [("KEYS", "c")]), [[b"c"]])
-    expect("a transaction", transaction(ask, [("SET", "d", 1), ("KEYS", "d"), ("DEL", "d"), ("SCAN", 0, "MATCH", "d", "COUNT", 10**6),
-                                              ("PUBSUB", "CHANNELS")]), [b"OK", [b"d"], 1, [b"0", []], [b"news"]])
+    *before, (_, scanned), channels = transaction(ask, [("SET", "d", 1), ("KEYS", "d"), ("DEL", "d"),
+                                                        ("SCAN", 0, "MATCH", "d", "COUNT", 10**6), ("PUBSUB", "CHANNELS")])
+    expect("a transaction", [*before, scanned, channels], [b"OK", [b"d"], 1, [], [b"news"]])
 
 
 def requeue():
