@@ -44,7 +44,7 @@ Task<> Batch::go() {
     if (commands.empty()) break;
     if (!undecided_.empty()) {
       co_await await_decisions();
-    } else if (look() != nullptr || co_await run()) {
+    } else if (probe() != nullptr || co_await run()) {
       co_await (locks_keys() ? commit() : store());
     }
   }
@@ -82,7 +82,7 @@ void Batch::set_terms() {
         command.is_blind() &&
         ((past.sent.empty() && run_.notified.classes == 0) || mode == Mode::kWeak);
     row.wanted = std::max(row.wanted, is_blind || mode == Mode::kWeak ? Wanted::kIfTyped
-                                      : command.as<PutRequest>() != nullptr || look() != nullptr
+                                      : command.as<PutRequest>() != nullptr || probe() != nullptr
                                           ? Wanted::kHead
                                           : Wanted::kWhole);
     row.may_retry |= !command.is_blind();
@@ -230,7 +230,7 @@ Task<bool> Batch::run() {
 
 // Of reads on several keys. False: it looks again, or with locks.
 bool Batch::is_one_moment() {
-  constexpr uint32_t kLooksMax = 3;
+  constexpr uint32_t kLooksMax = 3;  // judge_read() compares each with the one before
   if (!is_transaction_) {
     // The first that is not steady still counts, at a later moment.
     const auto unsteady = std::ranges::find(rows_, false, &Row::is_steady);

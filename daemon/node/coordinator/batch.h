@@ -65,7 +65,7 @@ class Batch {
 
   bool is_transaction() const { return is_transaction_; }
   bool is_heal() const { return heal_ != nullptr; }
-  const LookRequest* look() const { return commands.front().as<LookRequest>(); }
+  const ProbeRequest* probe() const { return commands.front().as<ProbeRequest>(); }
   // Those that wait for it have time until then, since it runs long or waits for one that does.
   Instant runs_long_until() const;
   bool has_begun() const { return stage_ != Stage::kWaiting; }
@@ -87,7 +87,7 @@ class Batch {
     kRunning,
     kStoring,    // records, each of which counts for its commands
     kIntending,  // intents, which count for nothing yet
-    kStaging,    // intents, which are a commit once all are stored
+    kStaging,    // intents and their list, which are a commit once all are stored
     kDeciding,   // nobody here knows the outcome
     kResolving,
     kEnded,
@@ -130,7 +130,7 @@ class Batch {
   Task<> heal();
   void end_heal(Row& row, ReplicaSet failed);
   void judge_promise(Row& row);
-  void judge_look(Row& row, Copy& base);
+  void judge_probe(Row& row, Copy& base);
   // False: some decisions must be stored first.
   bool take_proofs(Row& row, const storage::RecordView& locked, bool can_keep);
   Task<> await_decisions();

@@ -205,9 +205,9 @@ void Batch::judge_promise(Row& row) {
   Copy* const hidden = record.log == kWeakLog && runtime_.keeps(Rule::kDecideUnderWeak)
                            ? row.copies.locked_under_weak(row.round.majority())
                            : nullptr;
-  if (look() != nullptr) {
+  if (probe() != nullptr) {
     if (hidden == nullptr || !rounds_.hears_others(row))
-      judge_look(row, hidden != nullptr ? *hidden : base);
+      judge_probe(row, hidden != nullptr ? *hidden : base);
     return;
   }
   key.had_lock = !record.lock.empty();
@@ -290,9 +290,9 @@ const CoordinatorContext::Decision* Batch::decision_of(const std::string& name) 
 }
 
 // The promise keeps out an intent that is not there. One that a minority has is stored again.
-void Batch::judge_look(Row& row, Copy& base) {
+void Batch::judge_probe(Row& row, Copy& base) {
   storage::RecordView record = base.view();
-  const std::string& name = look()->decision;
+  const std::string& name = probe()->decision;
   const bool is_locked = !record.lock.empty();
   const bool has_intent = is_locked && storage::decision_key_of(record) == name;
   std::string& stored = key_of(row).record;

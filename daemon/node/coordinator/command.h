@@ -30,7 +30,7 @@ struct DecideRequest {
 
 // Answered with 1 if the key has an intent of this decision, which then stays, or its proof. Else
 // with 0, and none will be on a majority.
-struct LookRequest {
+struct ProbeRequest {
   std::string key;
   std::string decision;
 };
@@ -55,7 +55,7 @@ struct Command {
   RequestId id = 0;
   Instant deadline{};
   std::variant<RecordRequest, PutRequest, CausalPutRequest, StepsRequest, HealRequest,
-               DecideRequest, LookRequest, SharedTransaction>
+               DecideRequest, ProbeRequest, SharedTransaction>
       request;
   Rewrite rewrite = Rewrite::kNone;
   Sharing sharing = Sharing::kSameKeys;

@@ -23,7 +23,7 @@ void Recovery::decide(const std::string& name, bool has_committed, InnerRequests
                [this, name](Reply& reply) {
                  if (const auto* const read = std::get_if<RecordReply>(&reply)) {
                    if (read->found && storage::is_undecided(name, read->value()))
-                     return look_at(name, read->value());
+                     return probe_keys(name, read->value());
                    const std::string text(storage::is_old_decision_key(name) ? read->value() : "");
                    context_.note(name, read->found ? std::optional(text) : std::nullopt);
                  }
@@ -32,8 +32,8 @@ void Recovery::decide(const std::string& name, bool has_committed, InnerRequests
 }
 
 // One key without its intent is enough for an abort, whatever becomes of the others.
-void Recovery::look_at(const std::string& name, std::string_view keys) {
-  struct Looks {
+void Recovery::probe_keys(const std::string& name, std::string_view keys) {
+  struct Probes {
     size_t awaited;
     bool has_missed = false;
     std::optional<Reply> error{};
@@ -41,17 +41,17 @@ void Recovery::look_at(const std::string& name, std::string_view keys) {
   const storage::Elements listed = storage::keys_of_decision(keys);
   if (listed.empty() || !context_.runtime.keeps(Rule::kRecoverByIntents))
     return propose(name, false);
-  const auto looks = std::make_shared<Looks>(listed.size());
+  const auto probes = std::make_shared<Probes>(listed.size());
   for (const std::string_view key : listed) {
-    context_.run({.request = LookRequest{std::string(key), name}},
-                 [this, name, looks](Reply& reply) {
-                   if (looks->has_missed) return;
+    context_.run({.request = ProbeRequest{std::string(key), name}},
+                 [this, name, probes](Reply& reply) {
+                   if (probes->has_missed) return;
                    const auto* const found = std::get_if<IntegerReply>(&reply);
-                   looks->has_missed = found != nullptr && found->value == 0;
-                   if (looks->has_missed) return propose(name, false);
-                   if (found == nullptr) looks->error = std::move(reply);
-                   if (--looks->awaited == 0)
-                     looks->error ? end(name, *looks->error) : propose(name, true);
+                   probes->has_missed = found != nullptr && found->value == 0;
+                   if (probes->has_missed) return propose(name, false);
+                   if (found == nullptr) probes->error = std::move(reply);
+                   if (--probes->awaited == 0)
+                     probes->error ? end(name, *probes->error) : propose(name, true);
                  });
   }
 }

@@ -19,7 +19,7 @@ class Recovery {
   void decide(const std::string& name, bool has_committed, InnerRequests::Then then);
 
  private:
-  void look_at(const std::string& name, std::string_view keys);
+  void probe_keys(const std::string& name, std::string_view keys);
   void propose(const std::string& name, bool commits);
   void end(const std::string& name, Reply& reply);
 
