@@ -89,6 +89,9 @@ bool Rounds::is_store_hopeful(const Row& row) const {
   if (row.stage != Stage::kStoring) return false;
   if (terms.is_ordered)
     return now() - began < 3 * kLeaseMax && row.quorum.is_met_by(round.possible());
+  // A retry would wait for the same owners.
+  if (!row.quorum.is_met_by(round.reachable() & ~round.awaited()))
+    return row.quorum.is_met_by(round.possible());
   // Else two rivals on slow disks would refuse each other's retries in turn.
   // And one that runs long has too much to lose.
   const bool is_patient = (terms.tries > 0 && now() - began < 3 * kLeaseMax) || terms.runs_long;
