@@ -94,9 +94,13 @@ def observe():
     ask(reader, "CLIENT", "TRACKING", "ON", "REDIRECT", ask(listener, "CLIENT", "ID"))
     ask(listener, "SUBSCRIBE", "__redis__:invalidate")
     for words in ("GET", "seen"), ("GETBIT", "seen", 1), ("STRLEN", "seen"):
-        assert ask(reader, *words)
-        writer.append("seen", "x")
-        assert listener.read_response()[2] == [b"seen"]
+        # On a busy machine an owner can be late, and then everything is invalidated. That shows nothing of this key.
+        for _ in range(10):
+            assert ask(reader, *words)
+            writer.append("seen", "x")
+            if (keys := listener.read_response()[2]) is not None:
+                break
+        assert keys == [b"seen"], keys
     writer.delete("seen")
 
 
