@@ -7,6 +7,7 @@
 #include <chrono>
 #include <csignal>
 #include <cstdlib>
+#include <system_error>
 
 #include "daemon/node/base/interface/disk_space.h"
 #include "daemon/node/base/util/key_hash.h"
@@ -55,7 +56,7 @@ EventLoop::EventLoop(EventLoopConfig config)
       board_([this] { wake_->notify(); }) {
   node::KeyHash::seed = random_();
   node::thread_time_ns = thread_time_ns;
-  uv_loop_init(&loop_);
+  open_loop(&loop_);
   before_sleep_ = make_handle(uv_prepare_init, &loop_, this);
   uv_prepare_start(before_sleep_.get(),
                    [](uv_prepare_t* handle) { static_cast<EventLoop*>(handle->data)->flush(); });
@@ -107,12 +108,14 @@ EventLoop::~EventLoop() {
 }
 
 std::expected<std::unique_ptr<EventLoop>, std::string> EventLoop::open(
-    EventLoopConfig config, storage::BatchExecutor& executor) {
+    EventLoopConfig config, storage::BatchExecutor& executor) try {
   std::unique_ptr<EventLoop> loop(new EventLoop(std::move(config)));
   if (auto listening = loop->listen(executor); !listening) {
     return std::unexpected(std::move(listening.error()));
   }
   return loop;
+} catch (const std::system_error& error) {
+  return std::unexpected("cannot open its event loop: " + error.code().message());
 }
 
 std::expected<void, std::string> EventLoop::listen(storage::BatchExecutor& executor) {

@@ -6,8 +6,10 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include <array>
 #include <cassert>
 #include <memory>
+#include <system_error>
 
 namespace torc::shell {
 
@@ -22,6 +24,17 @@ struct UvClose {
 
 template <typename T>
 using UvHandle = std::unique_ptr<T, UvClose<T>>;
+
+// Throws std::system_error without free file descriptors.
+inline void open_loop(uv_loop_t* loop) {
+  // libuv aborts if the first loop of a process lacks one of its first three.
+  const std::array spare{::dup(STDERR_FILENO), ::dup(STDERR_FILENO), ::dup(STDERR_FILENO)};
+  for (const int file : spare) {
+    if (file >= 0) ::close(file);
+  }
+  if (const int error = spare.back() < 0 ? UV_EMFILE : uv_loop_init(loop); error != 0)
+    throw std::system_error(-error, std::generic_category(), "uv_loop_init");
+}
 
 // make_handle(uv_timer_init, loop, this)
 template <typename T>

@@ -16,7 +16,7 @@ ClientThread::ClientThread(const ClientLimits& limits, const ClientAccess& acces
                            ServerFacts facts, unsigned number, ClientTotals& totals,
                            std::function<void()> wake)
     : wake_main_(std::move(wake)), totals_(totals) {
-  uv_loop_init(&loop_);
+  open_loop(&loop_);
   wake_ = std::make_unique<Wake>(&loop_, [this] { on_wake(); });
   before_sleep_ = make_handle(uv_prepare_init, &loop_, this);
   uv_prepare_start(before_sleep_.get(), [](uv_prepare_t* handle) {
