@@ -362,7 +362,6 @@ def keys_among_many():
     client.gets("OK", "SELECT", 9)
     for first in range(0, 111_000, 1000):
         expect("the writes", client.all([["SET", f"user:{i:06}", "v"] for i in range(first, first + 1000)]), ["OK"] * 1000)
-    client.socket.settimeout(120)
     client.gets(["user:001234"], "KEYS", "user:001234*")
     expect("RANDOMKEY", len({client("RANDOMKEY") for _ in range(20)}) > 15, True)
     client.gets("OK", "FLUSHDB")

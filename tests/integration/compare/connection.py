@@ -4,6 +4,8 @@ import socket
 from typing import NamedTuple
 
 AGGREGATES = "*~%>"
+# Only against a hang: on a busy machine the 5 s of CPU that a script may use can take a minute.
+HANG_SECONDS = 120
 
 
 class Reply(NamedTuple):
@@ -42,7 +44,7 @@ class Connection:
     """Words are strings of Latin-1, so that each character is one byte."""
 
     def __init__(self, port, protocol=2, database=0):
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout=20)
+        self.socket = socket.create_connection(("127.0.0.1", port), timeout=HANG_SECONDS)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.stream = self.socket.makefile("rb")
         if protocol == 3 and self.ask("HELLO", "3").kind != "%":
