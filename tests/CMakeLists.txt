@@ -9,7 +9,7 @@ function(torc_tests folder)
     return()
   endif()
   add_library(${folder}_cases OBJECT ${sources})
-  torc_unit(${folder}_cases COLD)  # what they test is as fast as ever
+  torc_unit(${folder}_cases TEST)
   target_link_libraries(${folder}_cases PUBLIC ${ARGN} doctest::doctest ${RAPIDCHECK})
   # Each file has a namespace of its own, so any of them can share a unit. All at once would take too much memory.
   set_target_properties(${folder}_cases PROPERTIES UNITY_BUILD_BATCH_SIZE 42)

@@ -54,8 +54,10 @@ target_include_directories(torc_flags SYSTEM INTERFACE ${PROJECT_BINARY_DIR}/gen
 
 # For code whose speed matters less than that of its build. A sanitizer's report needs the line numbers.
 set(cold_options $<$<CONFIG:RelWithDebInfo>:-O1>)
+set(test_options $<$<CONFIG:RelWithDebInfo>:-Og>)
 if(NOT TORC_ASAN AND NOT TORC_TSAN)
   list(APPEND cold_options $<$<CONFIG:RelWithDebInfo>:-g0>)
+  list(APPEND test_options $<$<CONFIG:RelWithDebInfo>:-g0>)
 endif()
 
 if(TORC_ASAN)
@@ -69,20 +71,24 @@ if(TORC_TSAN)
   add_link_options(-fsanitize=thread)
 endif()
 
-# torc_unit(TARGET [COLD|HOT]): gives it the project's flags. In a unity build its sources are one translation unit, since
+# torc_unit(TARGET [COLD|HOT|TEST]): gives it the project's flags. In a unity build its sources are one translation unit, since
 # each unit pays anew for headers and templates: about as much as for 2,000 lines of our own. So file-local names must
 # differ within a target. Each source still includes what it uses: the preset debug compiles them one by one.
 # COLD is for code that runs once for a start, a member or an operator's command, and not for each key.
+# TEST is for test cases: they compile in half the time of COLD.
 # HOT is for the path of each request. GCC stops inlining when a unit has grown by a share of its size, long before it
 # is through that path; and precompiled headers would bring their own limits along.
 function(torc_unit target)
-  cmake_parse_arguments(ARG "COLD;HOT" "" "" ${ARGN})
+  cmake_parse_arguments(ARG "COLD;HOT;TEST" "" "" ${ARGN})
   set_target_properties(${target} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
   target_link_libraries(${target} PRIVATE $<BUILD_INTERFACE:torc_flags>)
   set(headers torc_headers)
   if(ARG_COLD)
     target_compile_options(${target} PRIVATE ${cold_options})
     set(headers torc_cold_headers)
+  elseif(ARG_TEST)
+    target_compile_options(${target} PRIVATE ${test_options})
+    set(headers torc_test_headers)
   endif()
   if(ARG_HOT AND CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_BUILD_TYPE MATCHES "^Rel" AND NOT TORC_ASAN AND NOT TORC_TSAN)
     target_compile_options(${target} PRIVATE --param=inline-unit-growth=200 --param=max-inline-insns-auto=40

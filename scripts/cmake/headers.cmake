@@ -1,5 +1,5 @@
 # The standard headers and those of Protobuf, precompiled for the units that torc_unit() makes from here on. GCC takes
-# them only under the options that they were compiled with, so cold units have their own.
+# them only under the options that they were compiled with, so cold units and tests have their own.
 if(NOT CMAKE_UNITY_BUILD OR NOT CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   return()
 endif()
@@ -9,10 +9,11 @@ set(headers algorithm array atomic bit cassert charconv chrono cmath cstdint cst
             vector google/protobuf/generated_message_reflection.h google/protobuf/message.h google/protobuf/repeated_field.h)
 list(TRANSFORM headers REPLACE ".+" "<\\0>")
 file(CONFIGURE OUTPUT empty.cc CONTENT "")
-foreach(target torc_headers torc_cold_headers)
+foreach(target torc_headers torc_cold_headers torc_test_headers)
   add_library(${target} OBJECT ${PROJECT_BINARY_DIR}/empty.cc)
   target_precompile_headers(${target} PRIVATE ${headers})
   target_link_libraries(${target} PRIVATE protobuf::libprotobuf)
 endforeach()
 torc_unit(torc_headers)
 torc_unit(torc_cold_headers COLD)
+torc_unit(torc_test_headers TEST)
