@@ -63,7 +63,7 @@ endif()
 if(TORC_ASAN)
   add_compile_options(-fsanitize=address,undefined -fno-sanitize-recover=undefined
                       -fno-omit-frame-pointer)
-  set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O1 -g1")  # compiles in two thirds of the time
+  set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-Og -g1")  # the build takes longer than the runs
   add_link_options(-fsanitize=address,undefined)
 endif()
 if(TORC_TSAN)
