@@ -3,6 +3,8 @@
 // as 16. Does the same work in every run, so that valgrind can count its instructions: those below
 // measured(), which prints how many requests it has served. tests/integration/hot_path_test
 // compares them with limits.
+#include <valgrind/callgrind.h>
+
 #include <algorithm>
 #include <array>
 #include <chrono>
@@ -311,6 +313,7 @@ int main(int argc, char** argv) {
   }
   Cluster cluster(argv[2]);
   for (const Pass& pass : std::span(passes).first(passes.size() - 1)) serve(cluster, pass);
+  CALLGRIND_START_INSTRUMENTATION;  // it would slow the founding of the cluster down fiftyfold
   measured(cluster, passes.back());
   return 0;
 }
