@@ -160,6 +160,12 @@ void Disk::finish_writes() {
   if (config_.forgets_versions) forget_versions();
   const bool sync = !config_.acknowledges_early;
   std::vector<storage::StorageResult> results;
+  std::erase_if(writing_, [&](const storage::StorageRequest& request) {
+    if (!config_.fails_records || !std::holds_alternative<storage::MergeRecords>(request.op))
+      return false;
+    results.push_back({request.tag, {StatusCode::kIoError, "input/output error"}, {}});
+    return true;
+  });
   while (!writing_.empty()) {
     std::ranges::move(executor_->execute_writes(writing_, sync), std::back_inserter(results));
   }

@@ -29,6 +29,7 @@ struct DiskConfig {
   uint32_t slowdown = 1;          // multiplies every latency
   uint32_t sync_slowdown = 1;     // and this that of writes, as when reads come from memory
   bool loses_last_batch = false;  // the one under way when the power fails; else half of them
+  bool fails_records = false;     // each write of keys' records ends in an error
   // A planted bug: writes are answered before they are synced. Only to see that the checker sees
   // it.
   bool acknowledges_early = false;

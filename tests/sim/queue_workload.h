@@ -30,6 +30,7 @@ class QueueWorkload {
   // runs, the cluster is healthy, and its purge age is longer than a request.
   void check();
 
+  bool has_workers() const { return workers_ > 0; }
   uint64_t jobs_taken() const { return taken_.size(); }
 
  private:

@@ -18,7 +18,8 @@ constexpr std::array<const char*, node::kRules> kRuleNames = {
     "tell-purged", "close-first", "equal-garbage", "fence-repairs", "blind-asks", "promise-stores",
     "promise-blind", "read-agreed", "store-unless-agreed", "find-in-log", "find-base",
     "unknown-after-set", "floor", "repair-from-majority", "settle-merged", "ask-after-absent",
-    "end-is-written", "renew-in-time", "weak-apart", "hold-all", "reads-wait",
+    "end-is-written", "renew-in-time", "weak-apart", "write-back-first", "room-first",
+    "hold-all", "reads-wait",
     "doubt-restarted", "check-unchanged", "retry-under-hold", "steady-reads",
     "prefer-bytes", "validate-written", "validate-read", "wait-for-decision", "abort-is-written",
     "keep-decision", "read-twice", "intend-read", "recover-by-intents", "fence-each",
@@ -64,7 +65,8 @@ bool check_rules(unsigned jobs, uint64_t seeds_max) {
     options.topology = options.restless = moves;
     options.flushes = rule >= node::Rule::kFlushIsHeld;
     options.transactions = is_atomic && rule >= node::Rule::kHoldAll && !options.flushes;
-    options.atomic = is_atomic && rule < node::Rule::kHoldAll;
+    options.queues = rule == node::Rule::kWriteBackFirst || rule == node::Rule::kRoomFirst;
+    options.atomic = is_atomic && rule < node::Rule::kHoldAll && !options.queues;
     std::optional<SeedFailure> wrong;
     for (uint64_t first = 1; !wrong && first <= seeds; first += kStep) {
       const RangeResult result =

@@ -16,6 +16,7 @@
 #include "tests/sim/history.h"
 #include "tests/sim/operators.h"
 #include "tests/sim/queue_workload.h"
+#include "tests/sim/refusal_check.h"
 #include "tests/sim/shape.h"
 #include "tests/sim/transaction_workload.h"
 #include "tests/sim/workload.h"
@@ -79,6 +80,11 @@ class Run {
     transactions_.check();
     queues_.check();
     flushes_.check();
+    if (queues_.has_workers()) {
+      Random random = cluster_.random().fork("refusals");
+      const auto trouble = static_cast<DiskTrouble>(random.below(3));
+      check_refusals(cluster_, trouble, random);
+    }
     return result();
   }
 

@@ -44,6 +44,8 @@ Task<> Batch::go() {
     if (commands.empty()) break;
     if (!undecided_.empty()) {
       co_await await_decisions();
+    } else if (std::ranges::any_of(rows_, &Row::is_in_doubt) && builds_on_records()) {
+      co_await write_back();
     } else if (probe() != nullptr || co_await run()) {
       co_await (locks_keys() ? commit() : store());
     }
@@ -153,7 +155,10 @@ void Batch::on_asked(Row& row, News news) {
   if (news == News::kLarge) return carry_over(mode);
   assert(news == News::kFailed);
   ErrorReply error = *row.error;
-  if (row.stage == Row::Stage::kParked) {
+  if (row.stage == Row::Stage::kParked && row.is_in_doubt) {
+    if (error.code == ErrorReply::kTimeout)
+      error = as_refusal({error.code, std::string(kWriteBackWords) + error.message});
+  } else if (row.stage == Row::Stage::kParked) {
     error = {ErrorReply::kUnavailable,
              "a transaction holds the key, and its decision cannot be had: " +
                  as_refusal(error).message};
@@ -166,9 +171,11 @@ void Batch::on_asked(Row& row, News news) {
 Task<bool> Batch::run() {
   if (mode == Mode::kRead && !is_one_moment()) co_return false;
   // Blind writes may count as just before another, which could have ended before the later ones
-  // came. Before a flush the later ones would turn the store into a timeout.
+  // came. Before a flush the later ones would turn the store into a timeout. And the later ones
+  // might build on a record that is in doubt.
   if (mode == Mode::kWrite && !rounds_.terms.is_shared && !std::exchange(has_gathered_, true) &&
-      (is_transaction_ || (!are_all_blind() && now() >= context_.cluster.flush_expected_until))) {
+      (is_transaction_ || (!are_all_blind() && now() >= context_.cluster.flush_expected_until &&
+                           !rows_.front().is_in_doubt))) {
     const size_t before = commands.size();
     coordinator_.gather(*this);
     for (Command& command : std::span(commands).subspan(before)) command.has_joined = true;
@@ -283,9 +290,34 @@ bool Batch::judge_run() {
     }
     assert(!is_ready || run_.need == Run::Need::kNothing);
     if (is_ready && !run_.warning.empty()) runtime_.warn_of_client(run_.warning);
-    return is_ready;
+    return is_ready && is_admitted();
   }
   return false;
+}
+
+// The run knew the room on the disks, but not how large its records would be.
+bool Batch::is_admitted() {
+  if (mode != Mode::kWrite || !runtime_.keeps(Rule::kRoomFirst)) return true;
+  for (Row& row : rows_) {
+    const KeyRun& key = key_of(row);
+    const bool is_usual =
+        run_.admission == Admission::kAll && !runtime_.is_large(key.record.size());
+    if (is_usual || key.record.empty() || (!key.has_effect && !key.is_intent)) continue;
+    const storage::RecordView record = *storage::RecordView::parse(key.record);
+    const auto admission = rounds_.admission(row, bytes_to_admit(record, key.record.size()));
+    if (admission && *admission <= run_.admission) continue;
+    // What an owner that was not asked has told may be out of date.
+    context_.links.note_disagreement(row.round.partition());
+    if (rounds_.terms.holds) {
+      on_asked(row, News::kBusy);
+    } else if (admission) {
+      run_.restrict_to(*admission);
+    } else {
+      fail_alone(disk_full_error());
+    }
+    return false;
+  }
+  return true;
 }
 
 // ---- Store

@@ -105,6 +105,8 @@ class Batch {
   Task<bool> run();
   bool is_one_moment();
   bool judge_run();
+  // False: the owners lack the room for its records, so it runs again, or its commands have left.
+  bool is_admitted();
   Task<> store();
   void on_stored(Row& row, News news);
   void answer_row(Row& row);
@@ -134,6 +136,10 @@ class Batch {
   // False: some decisions must be stored first.
   bool take_proofs(Row& row, const storage::RecordView& locked, bool can_keep);
   Task<> await_decisions();
+  // False: the row waits for more answers, or has left.
+  bool judge_doubt(Row& row, const storage::RecordView& base);
+  bool builds_on_records() const;
+  Task<> write_back();
   // Null: it is not known to be stored.
   const CoordinatorContext::Decision* decision_of(const std::string& name) const;
   bool look_up_sent(const Row& row, const storage::RecordView& base);

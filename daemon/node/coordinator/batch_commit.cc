@@ -167,16 +167,13 @@ Task<bool> Batch::decide(bool commits, const std::string& keys) {
     if (!has_noticed_) return rounds.store(row, {.verb = Verb::kStore}, std::move(record));
     rounds.store_at_majority(row, {.verb = Verb::kRewrite}, std::move(record));
   };
-  ErrorReply error = undecided_error();
   co_await rounds.each(begin, [&](Row& row, News news) {
     if (news == News::kRefused) return propose(row);  // by recovery, or only by a floor
     rounds.close(row);
-    if (news != News::kFailed) return;
-    verdict = DecideRequest::kForgotten;
-    if (row.error->code == ErrorReply::kDiskFull) error = *row.error;
+    if (news == News::kFailed) verdict = DecideRequest::kForgotten;
   });
   if (verdict == DecideRequest::kForgotten) {
-    fail(error);
+    fail(undecided_error());
     co_return false;
   }
   has_committed_ |= verdict == DecideRequest::kCommitted;

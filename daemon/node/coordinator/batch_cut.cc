@@ -52,11 +52,12 @@ void Batch::answer_all() {
 void Batch::fail(Command& command, const ErrorReply& error) {
   const auto* const causal = command.as<CausalPutRequest>();
   const bool has_sent = !past.sent.empty() || (causal != nullptr && !causal->sent.empty()) ||
-                        (stage_ == Stage::kStoring && run_.keys[command.row].has_effect);
+                        (stage_ == Stage::kStoring && run_.keys[command.row].has_effect &&
+                         !rows_[command.row].round.has_found_no_room());
   const bool may_have_happened = has_sent && command.as<RecordRequest>() == nullptr;
-  answer(command, {may_have_happened && error.code != ErrorReply::kDiskFull
-                       ? ErrorReply{ErrorReply::kTimeout, "outcome unknown: " + error.message}
-                       : error});
+  answer(command,
+         {may_have_happened ? ErrorReply{ErrorReply::kTimeout, "outcome unknown: " + error.message}
+                            : error});
 }
 
 void Batch::fail(Row& row, const ErrorReply& error) {

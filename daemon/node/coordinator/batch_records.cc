@@ -7,6 +7,7 @@
 #include "daemon/node/base/shared/key_log.h"
 #include "daemon/node/coordinator/coordinator.h"
 #include "daemon/node/values/causal_write.h"
+#include "daemon/node/values/steps.h"
 #include "storage/records/reconcile.h"
 #include "storage/transactions/intent.h"
 #include "storage/types/field_lifetimes.h"
@@ -178,6 +179,16 @@ void Batch::end_heal(Row& row, ReplicaSet failed) {
 
 void Batch::judge_promise(Row& row) {
   if (past.lacked_time && mode == Mode::kWrite && rounds_.hears_others(row)) return;
+  row.is_in_doubt = false;
+  if (const ReplicaSet low = row.round.low_on_room();
+      low != 0 && mode == Mode::kWrite && runtime_.keeps(Rule::kRoomFirst)) {
+    // Only a fresh answer tells whether another owner has room.
+    if (!row.quorum.is_met_by(row.round.answered & ~low) && rounds_.awaits_others(row)) return;
+    const Admission admission = rounds_.admission(row, 0).value_or(Admission::kNoGrowth);
+    // The other keys of a pipeline may have room.
+    if (admission != Admission::kAll && rounds_.terms.holds) return on_asked(row, News::kBusy);
+    run_.restrict_to(admission);
+  }
   take_time(row);
   KeyRun& key = key_of(row);
   key.is_blind = row.wanted == storage::Wanted::kIfTyped;
@@ -230,6 +241,7 @@ void Batch::judge_promise(Row& row) {
   }
   if (!look_up_sent(row, unlocked ? unlocked->view() : record)) return;
   const ReplicaSet holders = has_notice && !is_heal() ? row.round.answered : base.holders;
+  if (!row.quorum.is_met_by(holders) && !judge_doubt(row, record)) return;
   key.is_agreed = !key.must_store && rounds_.is_enough(row, holders);
   // Else another record, or an earlier store of these commands, could yet win.
   const bool is_final = key.is_agreed && rules_out_hold(row, holders) &&
@@ -238,6 +250,56 @@ void Batch::judge_promise(Row& row) {
   key.must_store |= !is_final && runtime_.keeps(Rule::kStoreUnlessAgreed);
   row.granted = unlocked ? nullptr : &base;
   grant(row, unlocked ? *unlocked : base);
+}
+
+// ---- Records that too few owners hold
+
+// Such a record may be that of a write which has failed. If commands built on it and failed too,
+// each would add to the changes that come to light later, as pops that have returned no element.
+bool Batch::judge_doubt(Row& row, const storage::RecordView& base) {
+  // An intent goes by its decision, and writes below a majority need none to be acknowledged.
+  const bool is_intent = !base.lock.empty() && !storage::decision_key_of(base).empty();
+  const bool is_settled = is_intent || base.log == kWeakLog || !base.causal.empty() ||
+                          row.written_back == KeyLog::of(base).changed;
+  // The retry of a pipeline runs only on the record on which it has run before.
+  if (is_settled || happened_ != nullptr || past.hold != 0 ||
+      !runtime_.keeps(Rule::kWriteBackFirst)) {
+    return true;
+  }
+  if (builds_on_records()) {
+    context_.links.note_disagreement(row.round.partition());
+    if (rounds_.awaits_others(row)) return false;
+    if (rounds_.terms.holds) {
+      on_asked(row, News::kBusy);
+      return false;
+    }
+  }
+  row.is_in_doubt = true;
+  return true;
+}
+
+// The other writes replace a record whatever it holds.
+bool Batch::builds_on_records() const {
+  return std::ranges::any_of(commands, [](const Command& command) {
+    return command.steps() != nullptr && !only_reads(*command.steps());
+  });
+}
+
+// Releases all keys, has those in doubt stored again as they are, and then the batch asks anew.
+Task<> Batch::write_back() {
+  for (Row& row : rows_) forget(row);
+  const auto begin = [this](Row& row) {
+    if (!row.is_in_doubt || commands.empty()) return;
+    Command command = rewrite(row.key, Command::Rewrite::kFence);
+    command.is_write_back = true;
+    command.set_level(rounds_.terms.level);
+    context_.run(std::move(command), rounds_.park(row, 1, [&row](Reply& reply) {
+      row.written_back = std::get<RecordReply>(reply).changed;
+    }));
+  };
+  co_await rounds_.each(begin, [this](Row& row, News news) {
+    news == News::kEnough ? rounds_.close(row) : on_asked(row, news);
+  });
 }
 
 // ---- Records with a lock

@@ -196,8 +196,10 @@ void Coordinator::enter(std::vector<Command> commands, Mode mode, Batch::Past pa
   for (uint32_t i = 0; i < batch.commands.size(); ++i)
     batch.commands[i].row = mode == Mode::kRead ? i : 0;
   // The first in the line may wait for a look.
-  if (mode == Mode::kWrite && !batch.is_heal() && batch.probe() == nullptr)
+  if (mode == Mode::kWrite && !batch.is_heal() && batch.probe() == nullptr &&
+      !batch.commands.front().is_write_back) {
     enter_lines(batch, ahead);
+  }
   batch.behind == 0 ? make_ready(batch) : batch.wait();
 }
 

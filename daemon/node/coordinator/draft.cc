@@ -55,6 +55,7 @@ Keyspace run_steps(const pb::StepList& command, std::span<Key> keys, uint64_t pa
                     .is_hurried = !effort.may_take_long};
   keyspace.pages = &effort.pages;
   keyspace.limits = run.limits;
+  keyspace.disk.admission = run.admission;
   keyspace.keys_max = run.keys_max;
   keyspace.guess = effort.guess ? &effort.guess : nullptr;
   keyspace.notified.classes = run.notified.classes;
@@ -453,6 +454,7 @@ Outcome Draft::put(const PutRequest& request) {
     if (reply.obstacle != nullptr) return {reply};
   }
   if ((request.kept_under || request.written_at_ms) && log_.made >= made) return {reply};
+  if (!request.tombstone && run_.admission != Admission::kAll) return {disk_full_error()};
   if (request.expires_in_ms > 0 && !run_.begin_ms) run_.need = Run::Need::kTime;
   // The deletion of nothing is stored, too: an older write may yet be handed over.
   note_write(!request.tombstone || reply.existed, made);
@@ -473,6 +475,7 @@ Outcome Draft::put(const PutRequest& request) {
 
 Outcome Draft::put(const CausalPutRequest& request) {
   if (!record_.tombstone) return wrong_type(false);
+  if (!request.values.empty() && run_.admission != Admission::kAll) return {disk_full_error()};
   auto updates = updates_of(request, key_.ballot, dots_, run_.is_weak);
   if (!updates) return {updates.error()};
   storage::CausalValue causal = take_causal();
@@ -573,6 +576,7 @@ Outcome Draft::apply_steps(const pb::StepList& command) {
       run_steps(command, {&changed, 1}, key_.past_ms, key_.knows_time, effort_, run_, reply);
   if (effort_.pages.refuses_since(mark)) return {too_many_pages()};
   if (!keyspace.lacking.empty()) return {.needs_keys = true};
+  if (keyspace.disk.has_refused) return {disk_full_error()};
   if (reply.outcome.refused_bytes() > 0) return {LargeReply{reply.outcome.refused_bytes()}};
   if (changed.is_written) {
     set(std::move(changed.state));

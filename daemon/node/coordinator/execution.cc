@@ -60,7 +60,7 @@ Task<Execution::End> Execution::go() {
   if (end_ != End::kDone || run_.need != Run::Need::kNothing || run_.error) co_return end_;
   Pages changed = pages_.take_changes();
   const bool caches = changed.size() <= kCachedPagesMax;
-  co_await store(std::move(changed), caches);
+  co_await store(std::move(changed), caches, run_.admission != Admission::kAll);
   // Behind the other stores, since a checkpoint of this run may have made pages of the source.
   for (PageSet::TreeCopy& tree : pages_.take_copies()) co_await copy(std::move(tree));
   co_return end_;
@@ -212,7 +212,7 @@ Task<> Execution::copy(PageSet::TreeCopy tree) {
       page.key = tree.to;
       page.id.generation = tree.generation;
     }
-    co_await store(std::move(pages), false);
+    co_await store(std::move(pages), false, false);
   }
   if (!tree.walk.is_damaged()) co_return;
   run_.error = {ErrorReply::kError, storage::tree::kDamagedWords};
@@ -266,8 +266,9 @@ Task<> Execution::read(Pages& pages, Level level, bool caches) {
 }
 
 // Under the ballot of their root, which is above those of all earlier checkpoints.
-Task<> Execution::store(Pages pages, bool caches) {
+Task<> Execution::store(Pages pages, bool caches, bool may_use_reserve) {
   Rounds rounds(context_);
+  rounds.terms.may_use_reserve = may_use_reserve;
   add_rows(rounds, pages);
   auto root = run_.keys.begin();
   const auto begin = [&](Row& row) {

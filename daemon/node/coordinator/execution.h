@@ -57,7 +57,7 @@ class Execution {
   // Fills in their bytes, under a permit for so many.
   Task<> fetch(Pages& pages, size_t bytes, bool caches);
   Task<> read(Pages& pages, Level level, bool caches);
-  Task<> store(Pages pages, bool caches);
+  Task<> store(Pages pages, bool caches, bool may_use_reserve);
   void add_rows(Rounds& rounds, const Pages& pages) const;
   void note_progress(size_t bytes);
   void fail(ErrorReply error);

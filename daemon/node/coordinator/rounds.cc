@@ -71,7 +71,7 @@ void Rounds::next_round(Row& row, Stage stage) {
   row.round.clear();
   row.sent_at = now();
   row.retry_delay = kRetrySoon;
-  row.is_late = false;
+  row.is_late = row.has_awaited_stores = false;
 }
 
 void Rounds::enter(Row& row, Stage stage) {
@@ -405,6 +405,8 @@ std::pair<ReplicaSet, Instant> Rounds::moving(const Row& row, ReplicaSet owners)
 }
 
 ErrorReply Rounds::overdue_error(const Row& row) const {
+  if (row.stage == Stage::kParked && row.is_in_doubt)
+    return {ErrorReply::kTimeout, std::string(kWriteBackWords) + "see torc status"};
   if (row.stage == Stage::kParked) {
     return {ErrorReply::kTimeout,
             "a transaction holds the key, and the owners of its other keys do not answer: see torc "

@@ -49,7 +49,8 @@ struct Row {
   News news = News::kNone;
   bool is_asked = false;  // its answers stand, or are coming
   bool is_touched = false;
-  bool is_late = false;  // the owners have had their usual time
+  bool is_late = false;             // the owners have had their usual time
+  bool has_awaited_stores = false;  // see Rounds::awaits_others()
   uint32_t tries = 0;
   uint32_t awaited_replies = 0;  // while it is parked
   uint32_t doubts = 0;           // as in the context
@@ -97,6 +98,8 @@ struct Row {
   bool is_needed = false;   // a transaction looks at its value
   storage::Version seen{};  // in the last look of a transaction
   size_t counted_bytes = 0;
+  bool is_in_doubt = false;  // the newest record may be that of a write which has failed
+  std::optional<uint64_t> written_back{};  // KeyLog::changed of the record that was written back
 };
 
 class Rounds final : public Part {
@@ -116,6 +119,7 @@ class Rounds final : public Part {
     bool has_sent = false;              // an owner may have a record: to wait beats to fail
     bool is_ordered = false;            // a retry of its store may well end in a timeout
     bool runs_long = false;             // so those that wait for its locks get more time
+    bool may_use_reserve = true;        // of the disks, if too few owners have other room
     Duration lease{};                   // zero: by the usual time of a round
     uint32_t tries = 0;                 // before this one
     std::vector<uint64_t> writes{};     // as in Links: reads tell whether they are steady since
@@ -169,6 +173,8 @@ class Rounds final : public Part {
   void retry(Row& row);      // under a higher one
   // False: nobody is left who is worth the wait.
   bool hears_others(Row& row);
+  // Like hears_others(), but it also gives them the time to sync a store that is on its way.
+  bool awaits_others(Row& row);
   // Of a record of which it has only the head.
   void fetch(Row& row, const Copy& copy);
   bool has_room_for(Row& row, size_t bytes);
@@ -186,6 +192,9 @@ class Rounds final : public Part {
   void wake_at(Instant time);
 
   bool is_enough(const Row& row, ReplicaSet owners) const;
+  // Which writes of such a size enough owners have room for; none if they take not even that.
+  // REQUIRES: the row was asked.
+  std::optional<Admission> admission(const Row& row, size_t record_bytes) const;
   // Its promises are of other owners, or from before a flush.
   bool is_outdated(const Row& row) const;
   size_t index_of(const Row& row) const { return static_cast<size_t>(&row - rows.data()); }
@@ -218,8 +227,11 @@ class Rounds final : public Part {
   void enter(Row& row, Stage stage);
   void begin_asking(Row& row);
   void begin_storing(Row& row);
+  ReplicaSet first_to_ask(const Row& row) const;
   void send_ask(Row& row, ReplicaSet owners);
   void send_store(Row& row, ReplicaSet owners);
+  // The owners that had room for the row's record as new data, as far as this daemon knows.
+  ReplicaSet with_room_for_data(const Round& round, size_t record_bytes) const;
   void unlock(const Row& row, Verb verb);
   void renew();
   void take_record(Row& row, uint32_t owner, const ReplyHead& head, std::string_view record,
@@ -257,6 +269,9 @@ class Rounds final : public Part {
   Instant timer_at_ = kNever;
   Deadlines::Handle timer_ = 0;
 };
+
+constexpr std::string_view kWriteBackWords =
+    "the key's last write is on too few replicas, and they do not store it again: ";
 
 // How long to wait for owners that usually take so long.
 constexpr Duration patience_for(Duration usual) {

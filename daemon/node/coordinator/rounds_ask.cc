@@ -65,7 +65,7 @@ void Rounds::begin_asking(Row& row) {
   }
   const ReplicaSet first = terms.heal != nullptr ? row.round.reachable()
                            : row.locked != 0     ? row.locked
-                                                 : row.round.fastest(row.quorum);
+                                                 : first_to_ask(row);
   row.copies.clear();
   row.heard = {};
   row.fetch = {.since = now()};
@@ -79,6 +79,17 @@ void Rounds::begin_asking(Row& row) {
   }
   send_ask(row, first);
   wake_after(row, patience_for(row.round.usual(&Link::read_limit, first)));
+}
+
+// The fastest majority, unless its answers are unlikely to be enough for a write.
+ReplicaSet Rounds::first_to_ask(const Row& row) const {
+  const Round& round = row.round;
+  const ReplicaSet fastest = round.fastest(row.quorum);
+  if (terms.ballot == Terms::Ballot::kNone) return fastest;
+  // An ask that waits for no lock would only be turned away more often.
+  const bool may_disagree = row.wanted == Wanted::kWhole && !terms.holds && !terms.gives_way &&
+                            context_.links.asks_all(round.partition());
+  return may_disagree || (round.low_on_room() & fastest) != 0 ? round.reachable() : fastest;
 }
 
 void Rounds::send_ask(Row& row, ReplicaSet owners) {
@@ -98,7 +109,7 @@ void Rounds::send_ask(Row& row, ReplicaSet owners) {
             .time = row.ballot.hlc,
             .lease_ms = lease_ms_of(lease),
             .verb = Verb::kAsk,
-            .may_retry = row.may_retry,
+            .remark = row.may_retry ? Remark::kMayRetry : Remark::kNone,
             .holds = terms.holds,
             .gives_way = terms.gives_way};
     row.locked |= owners;
@@ -168,6 +179,17 @@ bool Rounds::hears_others(Row& row) {
     wake_after(row, patience_for(row.round.usual(&Link::read_limit, others)));
   }
   return row.round.awaited() != 0 && !row.is_late;
+}
+
+bool Rounds::awaits_others(Row& row) {
+  const Round& round = row.round;
+  if (!std::exchange(row.has_awaited_stores, true)) {
+    send_ask(row, round.unasked());
+    row.is_late = false;
+    wake_after(row, patience_for(round.usual(&Link::read_limit, round.awaited()) +
+                                 round.usual(&Link::store_limit, round.awaited())));
+  }
+  return round.awaited() != 0 && !row.is_late;
 }
 
 // ---- Large values

@@ -54,9 +54,37 @@ void Rounds::send_store(Row& row, ReplicaSet owners) {
   round.later &= ~owners;
   if (row.store.verb == Verb::kIntend) row.locked |= owners;
   if (terms.heal != nullptr) runtime_.metrics.healed_records += count_of(owners);
+  // Weak writes and heals were not admitted, so each owner judges them by itself.
+  const bool is_admitted =
+      terms.ballot != Terms::Ballot::kWeak && terms.heal == nullptr && !row.record.empty();
+  const ReplicaSet roomy = is_admitted ? with_room_for_data(round, row.record.size()) : 0;
+  // An owner that the quorum can do without keeps its reserve, which others' new data would fill.
+  const bool needs_reserve = is_admitted && terms.may_use_reserve && roomy != round.all() &&
+                             !row.quorum.is_met_by(roomy & round.reachable());
+  RequestHead head = row.store;
   for_each_of(owners, [&](uint32_t owner) {
-    context_.links.send(round.link(owner), round.epoch(), row.store, row.key, row.record);
+    head.remark = needs_reserve               ? Remark::kUsesReserve
+                  : (roomy >> owner & 1) != 0 ? Remark::kHasRoom
+                                              : Remark::kNone;
+    context_.links.send(round.link(owner), round.epoch(), head, row.key, row.record);
   });
+}
+
+ReplicaSet Rounds::with_room_for_data(const Round& round, size_t record_bytes) const {
+  return runtime_.is_large(record_bytes) ? round.with_room(DiskRoom::kNewData, record_bytes)
+                                         : round.all() & ~round.low_on_room();
+}
+
+std::optional<Admission> Rounds::admission(const Row& row, size_t record_bytes) const {
+  const Round& round = row.round;
+  const auto are_enough = [&](ReplicaSet owners) {
+    return row.quorum.is_met_by(owners & (round.answered | round.reachable()));
+  };
+  if (are_enough(with_room_for_data(round, record_bytes))) return Admission::kAll;
+  for (const Admission less : {Admission::kWorkingOff, Admission::kNoGrowth}) {
+    if (are_enough(round.with_room(limit_of(less), record_bytes))) return less;
+  }
+  return std::nullopt;
 }
 
 void Rounds::advance_storing(Row& row) {

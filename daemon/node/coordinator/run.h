@@ -76,9 +76,10 @@ struct Run {
   NodeId writer{};             // its name in the logs
   bool is_weak = false;        // nothing was promised
   bool may_stop_early = true;
-  bool may_be_out = false;             // as ClusterState tells
-  uint64_t clock = 0;                  // this daemon's HLC
-  std::optional<uint64_t> begin_ms{};  // as ExpiryClock tells
+  Admission admission = Admission::kAll;  // the other commands are refused
+  bool may_be_out = false;                // as ClusterState tells
+  uint64_t clock = 0;                     // this daemon's HLC
+  std::optional<uint64_t> begin_ms{};     // as ExpiryClock tells
   RuleSet rules{};
   storage::TreeLimits limits{};
   size_t keys_max = TransactionRequest::kKeysMax;
@@ -106,6 +107,12 @@ struct Run {
   // All keys of transactions go by one time: the latest that this daemon or their owners have told.
   // With more keys it stays, unless one of them has expired since.
   void take_one_time(std::optional<uint64_t> now_ms);
+  // From now on it refuses the commands that need more room on the disks than this allows.
+  void restrict_to(Admission allowed) {
+    if (allowed <= admission) return;
+    admission = allowed;
+    trial.reset();
+  }
   // It can be repeated. `may_take_long`: it is not on the thread of the Node.
   void run(std::span<const Command> commands, PageSet& pages, bool may_take_long,
            LongRun* waiter = nullptr);
@@ -115,6 +122,10 @@ struct Run {
   bool knows_time = false;
 };
 
+inline ErrorReply disk_full_error() {
+  return {ErrorReply::kDiskFull,
+          "nothing has happened: too few replicas have room on their disks; see torc status"};
+}
 ErrorReply too_large_error(const std::string& verb, size_t bytes_max);
 
 }  // namespace torc::node

@@ -18,6 +18,13 @@ bool share_rack(const ClusterState& cluster, NodeId member) {
          self->rack() == other->rack();
 }
 
+// Gossip tells only that a disk is low. Such a member then takes nothing but deletions.
+DiskRoom room_by_gossip(const HealthState& health, NodeId member) {
+  const auto told = health.refusals.find(member);
+  if (told == health.refusals.end() || !told->second.values) return {};
+  return {.free = DiskRoom::kNoGrowth, .reserve = DiskRoom::kNewData, .is_low = true};
+}
+
 }  // namespace
 
 uint32_t Owners::best_of(ReplicaSet candidates) const {
@@ -93,6 +100,7 @@ void Links::judge(Link& link) {
   link.is_live = cluster_.is_live(member);
   link.rank = link.read_limit = reads_.limit(member, now);
   link.store_limit = stores_.limit(member, now);
+  if (!link.tells_room) link.room = room_by_gossip(health_, member);
   if (std::exchange(link.rack_epoch, cluster_.view->epoch()) != cluster_.view->epoch())
     link.is_in_own_rack = share_rack(cluster_, member);
   // It goes first, unless it usually takes longer than the others do at their slowest.
@@ -150,6 +158,9 @@ void Links::on_reply(NodeId from, const pb::BatchReply& reply) {
   const auto link = links_.find(from.value);
   if (link == links_.end()) return;
   const Instant now = link->second.heard_at = runtime_.now.at;
+  link->second.tells_room = reply.has_disk_free();
+  if (reply.has_disk_free())
+    link->second.room = {reply.disk_free(), reply.disk_reserve(), reply.is_disk_low()};
   if (reply.has_records()) writes_[link->second.number] = reply.writes();
   if (reply.sent_us() == 0 || (!reply.has_records() && !reply.has_stored())) return;
   // The reply may be for an earlier process, whose clock had another start.

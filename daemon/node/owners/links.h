@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/node/base/interface/disk_room.h"
 #include "daemon/node/base/messages/batch_entries.h"
 #include "daemon/node/base/runtime/runtime.h"
 #include "daemon/node/base/state/cluster_state.h"
@@ -32,6 +33,8 @@ struct Link {
   // A later answer would be unusual.
   Duration read_limit{};
   Duration store_limit{};
+  DiskRoom room{};          // as the member has last told it
+  bool tells_room = false;  // in its replies; else gossip tells whether its disk is low
   Instant heard_at{};
   Instant judged_at{};  // for liveness, rank and limits; Instant(): they are out of date
 
@@ -85,6 +88,15 @@ class Links final : public Part {
   // By the number of a link: the count of its writes that the owner has last told.
   const std::vector<uint64_t>& writes() const { return writes_; }
 
+  // The owners of a key have sent different records. That is usual when coordinators take turns and
+  // each locks another majority, so for a while the asks of this partition go to all its owners.
+  void note_disagreement(uint32_t partition) {
+    ask_all_until_[partition % ask_all_until_.size()] = runtime_.now.at + std::chrono::seconds(1);
+  }
+  bool asks_all(uint32_t partition) const {
+    return runtime_.now.at < ask_all_until_[partition % ask_all_until_.size()];
+  }
+
   void on_reply(NodeId from, const pb::BatchReply& reply);
   // It has owed an answer since then. Else a member that is silent would keep its rank.
   void on_silence(Link& link, Instant since);
@@ -108,6 +120,7 @@ class Links final : public Part {
   uint64_t judgments_ = 1;
   std::vector<std::pair<Link*, Channel>> unsent_;  // the timer is set while there are any
   std::vector<uint64_t> writes_;
+  std::array<Instant, 256> ask_all_until_{};  // partitions beyond that share a place
   RoundTrips reads_;
   RoundTrips stores_;
 };

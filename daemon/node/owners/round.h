@@ -61,6 +61,23 @@ class Round {
   // Those that have agreed, or may yet.
   ReplicaSet possible() const { return answered | (reachable_ & ~(refused | failed)); }
 
+  // Each owner that was sent the record has refused it for lack of room, so none has it.
+  bool has_found_no_room() const { return full != 0 && full == asked && repeated == 0; }
+  // The owners whose disks take such a record, by what they have last told.
+  ReplicaSet with_room(DiskRoom::Limit limit, size_t record_bytes = 0) const {
+    ReplicaSet owners = 0;
+    for (uint32_t owner = 0; owner < owners_->links.size(); ++owner)
+      owners |= ReplicaSet{link(owner).room.takes(limit, record_bytes)} << owner;
+    return owners;
+  }
+  // The owners whose disks refuse all new data. It is the quick test for the usual case of none.
+  ReplicaSet low_on_room() const {
+    ReplicaSet owners = 0;
+    for (uint32_t owner = 0; const Link* const link : owners_->links)
+      owners |= ReplicaSet{link->room.is_low} << owner++;
+    return owners;
+  }
+
   // The error says why the level cannot be.
   std::expected<Quorum, std::string> quorum_of(Level level, bool at_least_majority = false) const;
   const Quorum& majority() const { return owners_->majority; }

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "daemon/node/base/interface/disk_room.h"
 #include "daemon/node/base/messages/batch_entries.h"
 #include "daemon/node/base/runtime/runtime.h"
 #include "daemon/node/base/state/cluster_state.h"
@@ -33,11 +34,14 @@ class Answers {
 
   // Does nothing without entries. `reply` has what only some replies tell. REQUIRES: a large record
   // is the only entry; `permit` is for that.
-  void send(Runtime& runtime, const ClusterState& cluster, const Asker& to,
+  void send(Runtime& runtime, const ClusterState& cluster, const DiskRoom& room, const Asker& to,
             pb::BatchReply reply = {}, Permit permit = {}) {
     if (tiny_.empty() && others_.empty()) return;
     reply.set_epoch(cluster.view->epoch());
     reply.set_sent_us(to.sent_us);
+    reply.set_disk_free(room.free);
+    reply.set_disk_reserve(static_cast<uint32_t>(room.reserve));
+    reply.set_is_disk_low(room.is_low);
     if (runtime.is_large(largest_)) reply.set_large_round(last_round_);
     const auto send_on = [&](Channel stream, std::string& entries) {
       if (entries.empty()) return;

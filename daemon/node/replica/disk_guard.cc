@@ -1,6 +1,5 @@
 #include "daemon/node/replica/disk_guard.h"
 
-#include <algorithm>
 #include <optional>
 
 namespace torc::node {
@@ -9,33 +8,12 @@ namespace {
 // The alarm about an error of the disk ends with the first success so long after the last one.
 constexpr Duration kErrorShown = std::chrono::minutes(10);
 
-// A compaction takes the room of 16 tables, which have 4 MiB on a small disk
-// (storage/rocks/rocks_options.cc), unless their records are larger.
-uint64_t room_to_compact(size_t record_bytes) {
-  return record_bytes > (4 << 20) ? 16 * record_bytes : 0;
-}
-
 Symptom symptom_of_low(const DiskSpace& disk) {
   if (disk.is_read_only) return Symptom::kReadOnly;
   return disk.lacks_inodes ? Symptom::kLowInodes : Symptom::kLowSpace;
 }
 
 }  // namespace
-
-bool DiskGuard::has_room(Write write, size_t record_bytes) const {
-  if (!disk_.space) return true;
-  const uint64_t free = disk_.space->free;
-  const uint64_t reserve = std::max(disk_.space->reserve(), room_to_compact(record_bytes));
-  const uint64_t floor = DiskSpace::floor_of(reserve);
-  // The tombstone of an absent key takes room, too.
-  if (write == Write::kDeletion) return free >= floor;
-  // On a small disk, one value can be larger than the reserve.
-  if (free < floor + DiskSpace::kTimesWritten * record_bytes) return false;
-  if (!disk_.is_disk_low && free >= reserve) return true;
-  // What clients may no longer write here, others would bring as repairs. These have a quarter of
-  // the reserve, for reads that must write back. The compactions that they cause need half.
-  return write == Write::kRepair && free >= reserve / 4 * 3;
-}
 
 void DiskGuard::take_room(size_t bytes) {
   if (!disk_.space) return;

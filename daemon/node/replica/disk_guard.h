@@ -1,4 +1,4 @@
-// DiskGuard: decides whether the disk has room for a record, and raises the alarms about its space
+// DiskGuard: counts the room that writes take on the disk, and raises the alarms about its space
 // and its errors. Used by the parts of this room.
 #pragma once
 
@@ -13,8 +13,6 @@ class DiskGuard {
  public:
   DiskGuard(Runtime& runtime, DiskState& disk) : runtime_(runtime), disk_(disk) {}
 
-  enum class Write : uint8_t { kValue, kRepair, kDeletion };
-  bool has_room(Write write, size_t record_bytes) const;
   // A write takes so many bytes, of which the shell tells the Node a while later.
   void take_room(size_t bytes);
   // DiskState::space has changed. New values are refused while less than its reserve is free.

@@ -87,7 +87,7 @@ void Reader::submit_alone(uint64_t cookie, std::string key, size_t seen_bytes) {
   }
   Answers answers;
   answers.add(head.round, ReplyHead::kLater);
-  answers.send(runtime_, cluster_, end(cookie).asker);
+  answers.send(runtime_, cluster_, disk_.room(), end(cookie).asker);
 }
 
 void Reader::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
@@ -117,7 +117,8 @@ void Reader::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
   reply.set_expiry_time(expiry_.now_ms().value_or(0));
   reply.set_may_lack_holds(restarted_at_ &&
                            pending.since - *restarted_at_ < request_timeout(*cluster_.view));
-  answers.send(runtime_, cluster_, pending.asker, std::move(reply), std::move(pending.permit));
+  answers.send(runtime_, cluster_, disk_.room(), pending.asker, std::move(reply),
+               std::move(pending.permit));
 }
 
 void Reader::on_read(const Pending& pending, const storage::ReadRecords& reads, Answers& answers) {

@@ -27,6 +27,17 @@ bool has_old_value(Verb verb, const RecordView& record) {
          (verb == Verb::kIntend && !record.lock.empty() && storage::changes_nothing(record));
 }
 
+DiskRoom::Limit limit_for(const RequestHead& head, const RecordView& record) {
+  if (head.remark == Remark::kUsesReserve) return DiskRoom::kAdmittedNoGrowth;
+  // The tombstone of an absent key takes room, too.
+  if (!is_key(record))
+    return head.remark == Remark::kNone ? DiskRoom::kNoGrowth : DiskRoom::kAdmittedNoGrowth;
+  // What clients may no longer write here, others would bring as repairs, so these have a limit.
+  return head.remark == Remark::kHasRoom || has_old_value(head.verb, record)
+             ? DiskRoom::kAdmittedData
+             : DiskRoom::kNewData;
+}
+
 }  // namespace
 
 void Replica::on_batch(const pb::Envelope& message, Permit permit) {
@@ -97,7 +108,7 @@ void Replica::serve(const Asker& asker, std::string_view entries, uint64_t cooki
     }
   }
   reader_.submit(asker);
-  answers.send(runtime_, cluster_, asker);
+  answers.send(runtime_, cluster_, disk_.room(), asker);
   if (merges.merges.empty()) {
     storing_.erase(cookie);
   } else {
@@ -141,9 +152,9 @@ void Replica::ask(const Asker& asker, const Entry& entry, uint32_t partition, An
   // Else a coordinator that tries again would pass those that have waited for its release.
   if (std::ranges::find(released_, key) != released_.end()) return wait(key, asker, entry, kNever);
   const bool is_blind = head.wanted == storage::Wanted::kIfTyped;
-  const Promises::Answer answer = promises_.ask(key, {head.time, asker.id}, head.may_retry != 0,
-                                                now, now + std::chrono::milliseconds(head.lease_ms),
-                                                head.holds != 0, head.gives_way != 0);
+  const Promises::Answer answer = promises_.ask(
+      key, {head.time, asker.id}, head.remark == Remark::kMayRetry, now,
+      now + std::chrono::milliseconds(head.lease_ms), head.holds != 0, head.gives_way != 0);
   if (answer.verdict == Promises::Answer::kWaits) {
     if (promises_.is_locked_for_long(key)) answers.add(head.round, ReplyHead::kWaits);
     return wait(key, asker, entry, answer.until);
@@ -218,7 +229,7 @@ void Replica::retry(const std::vector<Waiter>& waiters) {
     Answers answers;
     read(asker, {waiter.head, waiter.key, {}, id_of(waiter.key)}, answers);
     reader_.submit(asker);
-    answers.send(runtime_, cluster_, asker);
+    answers.send(runtime_, cluster_, disk_.room(), asker);
   }
 }
 
@@ -315,14 +326,8 @@ ReplyHead::Status Replica::check_store(const Entry& entry, const RecordView& rec
   // And it would join causal values with older ones whose deletion it has lost.
   if (disk_.is_doubtful && (verb != Verb::kRepair || !record.causal.empty()))
     return ReplyHead::kLater;
-  using Write = DiskGuard::Write;
-  const bool is_new = !has_old_value(verb, record);
-  if (!guard_.has_room(!is_key(record) ? Write::kDeletion
-                       : is_new        ? Write::kValue
-                                       : Write::kRepair,
-                       bytes)) {
+  if (!disk_.room().takes(limit_for(entry.head, record), bytes_to_admit(record, bytes)))
     return ReplyHead::kDiskFull;
-  }
   if (verb == Verb::kRepair) return ReplyHead::kOk;
   if ((record.is_only_log() ? storage::oldest_hlc(record) : record.version.hlc) <= fence_.refused())
     return ReplyHead::kRefused;
@@ -388,7 +393,7 @@ void Replica::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
   }
   pb::BatchReply reply;
   reply.set_has_stored(true);
-  answers.send(runtime_, cluster_, stores.asker, std::move(reply));
+  answers.send(runtime_, cluster_, disk_.room(), stores.asker, std::move(reply));
   if (lines_.empty()) return;
   for (const Store& store : stores.stores) wake(store.key);
 }

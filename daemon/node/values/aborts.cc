@@ -12,7 +12,7 @@ bool aborts(std::string_view error) {
   // Their codes are those of Redis.
   constexpr auto kOthers = std::to_array<std::string_view>(
       {kReservedKey, kUnnamedKey, kOnlyMemoryUsage, kOverwritesCausalKey, kDamagedCollection,
-       kReservedChannelError});
+       kReservedChannelError, kNoRoomOnDisks});
   return error.starts_with("TOOBIG ") || error.starts_with("UNAVAILABLE ") ||
          std::ranges::contains(kOthers, error);
 }

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "daemon/node/base/interface/request.h"
+#include "daemon/node/values/disk_gate.h"
 #include "daemon/node/values/key_events.h"
 #include "daemon/node/values/waiter.h"
 #include "storage/tree/pages.h"
@@ -105,6 +106,7 @@ struct Keyspace {
   std::string retry_words{};             // as in pb::StepListOutcome
   storage::PageSource* pages = nullptr;  // null: every page is lacking
   storage::TreeLimits limits{};
+  DiskGate disk{};
   // A command has lacked a page, and has failed. What has come of the steps is void.
   bool lacks_pages = false;
   bool lists_used_keys = false;  // as the command asks

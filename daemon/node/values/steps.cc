@@ -64,6 +64,12 @@ pb::StepOutcome restore(const pb::Step& step, Key& key, Keyspace& keyspace) {
     outcome.set_aborts(true);
     return outcome;
   }
+  if (keyspace.disk.admission != Admission::kAll) {
+    keyspace.disk.has_refused = true;
+    outcome.set_error(kNoRoomOnDisks);
+    outcome.set_aborts(true);
+    return outcome;
+  }
   const auto type = static_cast<ValueType>(step.type());
   std::optional<std::string> root;
   if (storage::carries_lifetimes(type, step.value())) {
@@ -91,6 +97,7 @@ pb::StepOutcome restore(const pb::Step& step, Key& key, Keyspace& keyspace) {
 }
 
 pb::StepOutcome run_step(const pb::Step& step, Keyspace& keyspace) {
+  keyspace.disk.has_removed = false;
   if (step.kind() == pb::Step::CALL) return run_call_step(step, keyspace);
   if (step.key().empty() && step.kind() == pb::Step::SCRIPT) return run_script(step, keyspace);
   Key* const key = keyspace.find(step.key());

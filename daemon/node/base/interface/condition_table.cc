@@ -81,11 +81,12 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .severity = Severity::kWarning,
      .rises = "free space is below the reserve, fewer than 64 inodes are left, or the directory is "
               "not writable",
-     .impairs =
-         "new values on this member, and moves to it; reads go on, and deletions for a while",
+     .impairs = "new data on this member, and moves to it; reads go on, and so do pops and "
+                "deletions while a quarter of the reserve is free",
      .advice = "on {member}: free space (`df -h`, `df -i`, `torc backup --list`), or make the "
-               "directory writable; or add a member: a new daemon with the cluster key and `--join "
-               "{peer}`"},
+               "directory writable; or let workers empty their queues, and delete or expire keys "
+               "(`redis-cli --bigkeys` finds the largest); or add a member: a new daemon with the "
+               "cluster key and `--join {peer}`"},
     {.condition = Condition::kDiskSlow,
      .id = "disk_slow",
      .severity = Severity::kWarning,

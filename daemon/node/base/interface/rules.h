@@ -39,6 +39,8 @@ enum class Rule : uint8_t {
   kEndIsWritten,        // a value counts as expired once that is stored, or no renewal can be
   kRenewInTime,         // an owner takes no renewal of a value that is past there for ever
   kWeakApart,           // a weak write never has the HLC of a ballot
+  kWriteBackFirst,      // commands build only on a record that a majority holds
+  kRoomFirst,           // a write for which too few owners have room is not sent
   kHoldAll,             // a pipeline stores nothing before it holds all its keys
   kReadsWait,           // a read waits for a hold, and passes one that has lapsed only by a write
   kDoubtRestarted,      // an owner that has just restarted cannot say that a key has no hold
@@ -71,7 +73,7 @@ enum class Rule : uint8_t {
   kFlushIsHeld,        // a flush is answered once a majority of each partition's owners has it
   kUnknownAfterFlush,  // a retry behind a flush does not run again
 };
-constexpr uint8_t kRules = 57;
+constexpr uint8_t kRules = 59;
 
 class RuleSet {
  public:

@@ -13,6 +13,7 @@
 #include "daemon/node/base/interface/rules.h"
 #include "daemon/node/base/state/cluster_view.h"
 #include "storage/keys/placed_keys.h"
+#include "storage/records/record.h"
 #include "storage/requests/request.h"
 
 namespace torc::node {
@@ -46,6 +47,21 @@ constexpr bool carries_record(Verb verb) {
   return verb >= Verb::kStore;
 }
 
+// What the coordinator tells an owner beside the verb.
+enum class Remark : uint8_t {
+  kNone = 0,
+  kMayRetry = 1,  // on an ask: should its store be refused, the coordinator needs the key's log
+  // On a record, these say how it was admitted (disk_room.h). Without one, the owner judges by the
+  // verb and the record, as a daemon of protocol 11 always does.
+  kHasRoom = 2,      // the owner has told that it has room for new data
+  kUsesReserve = 3,  // the record adds little or nothing, and too few owners have that room
+};
+
+// For DiskRoom::takes(). The intent of a deletion holds the old value, so it counts in full.
+inline size_t bytes_to_admit(const storage::RecordView& record, size_t encoded_bytes) {
+  return storage::is_key(record) || !record.lock.empty() ? encoded_bytes : 0;
+}
+
 #pragma pack(push, 1)
 
 // The key follows, and then the record.
@@ -62,7 +78,9 @@ struct RequestHead {
   uint16_t lease_ms = 0;      // for so long the promise is a lock
   Verb verb = Verb::kRead;
   storage::Wanted wanted = storage::Wanted::kWhole;  // kIfTyped: a blind write asks
-  uint8_t may_retry = 0;  // kAsk: should its store be refused, it needs the log of the key
+  uint8_t may_retry : 1 = 0;  // kAsk: should its store be refused, it needs the log of the key
+  // Only with a record. A daemon of protocol 11 reads this byte only in an ask.
+  Admitted admitted : 7 = Remark::kNone;
   // kAsk: its lock stops reads, too; kRead: such a hold stops it; kRenew: its command runs long.
   uint8_t holds = 0;
   uint8_t gives_way = 0;  // kAsk: it waits for no lock

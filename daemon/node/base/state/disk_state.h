@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "daemon/node/base/interface/disk_room.h"
 #include "daemon/node/base/interface/disk_space.h"
 #include "daemon/node/base/state/cluster_state.h"
 #include "daemon/node/base/state/partition_set.h"
@@ -54,6 +55,9 @@ class DiskState {
   DiskPace pace = DiskPace::kSound;
   std::optional<DiskSpace> space{};
 
+  DiskRoom room() const {
+    return space ? DiskRoom{space->free, space->reserve(), is_disk_low} : DiskRoom();
+  }
   bool is_disk_stuck() const { return pace == DiskPace::kStuck; }
   // Notes in `unreadable` how a read of the partition has ended. What is whole was read to its end.
   void note_read(uint32_t partition, const Status& status, bool is_whole);

@@ -55,7 +55,7 @@ TEST_CASE(
     check_sent();
     Answers answers;
     answers.add({.round = 1}, value);
-    answers.send(runtime, bench.context.cluster, {id_of(1), peer_of(1)});
+    answers.send(runtime, bench.context.cluster, {}, {id_of(1), peer_of(1)});
     check_sent();
   }
 }

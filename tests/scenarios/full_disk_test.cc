@@ -1,0 +1,130 @@
+// Queues on disks that are full, or that return errors.
+#include <doctest/doctest.h>
+
+#include <string>
+
+#include "tests/scenarios/write_story.h"
+#include "tests/sim/refusal_check.h"
+
+namespace torc::sim::full_disk_test {
+namespace {
+
+using node::Rule;
+
+constexpr size_t kA = WriteStory::kA, kB = WriteStory::kB, kC = WriteStory::kC;
+constexpr size_t kX = WriteStory::kX;
+constexpr node::DiskSpace kEmptyDisk{.free = uint64_t{1} << 40, .total = uint64_t{1} << 40};
+
+// Two owners have so many sixteenths of their reserve left.
+void fill_two_disks(WriteStory& story, uint64_t sixteenths) {
+  for (const size_t i : {kB, kC})
+    story.node(i).tell_disk_space({kEmptyDisk.reserve() / 16 * sixteenths, kEmptyDisk.total});
+}
+
+std::string answer_to(WriteStory& story, node::Request request) {
+  const auto reply = story.call(kX, std::move(request));
+  const auto* const error = std::get_if<node::ErrorReply>(&*reply);
+  return error != nullptr && error->code == node::ErrorReply::kDiskFull ? "DISKFULL"
+                                                                        : heard_of(reply);
+}
+
+std::string answer_to(WriteStory& story, const Words& words) {
+  return answer_to(story, node::Request(call_request(words)));
+}
+
+std::string run_script(WriteStory& story, const std::string& script) {
+  return answer_to(story, request_on({"jobs", "lock"}, {script_step(script, {"jobs", "lock"})}));
+}
+
+TEST_CASE("full disks: refused pops take no job, and the check notices if they do") {
+  Rule rule = Rule::kWriteBackFirst;
+  DiskTrouble trouble = DiskTrouble::kErrors;
+  SUBCASE("disks that return errors") {}
+  SUBCASE("disks without any space") {
+    rule = Rule::kRoomFirst;
+    trouble = DiskTrouble::kNoSpace;
+  }
+  SUBCASE("disks below their reserve") {
+    rule = Rule::kRoomFirst;
+    trouble = DiskTrouble::kFull;
+  }
+  for (const bool has_rule : {true, false}) {
+    CAPTURE(has_rule);
+    WriteStory story(has_rule ? node::RuleSet() : node::RuleSet::all_but(rule));
+    check_refusals(story, trouble, Random(1));
+    CHECK_MESSAGE(story.verdict().clean() == has_rule, story.verdict().message());
+  }
+}
+
+TEST_CASE("full disks: what adds no data is served, until deletions stop working") {
+  WriteStory story;
+  Words push{"RPUSH", "jobs"};
+  for (int job = 0; job < 200; ++job) push.push_back(std::to_string(job));
+  REQUIRE(answer_to(story, push) == "200");
+  story.prepare("k", "v");
+  story.prepare("other", "v");
+
+  fill_two_disks(story, 5);
+  CHECK(answer_to(story, {"RPUSH", "jobs", "more"}) == "DISKFULL");
+  CHECK(answer_to(story, put_request("k", "new")) == "DISKFULL");
+  CHECK(answer_to(story, {"EXPIRE", "k", "100"}) == "1");
+  // So many pops need checkpoints of the list's pages, too.
+  for (int job = 0; job < 150; ++job)
+    REQUIRE(answer_to(story, {"LPOP", "jobs"}) == std::to_string(job));
+  CHECK(answer_to(story, calls_on({"jobs", "taken"}, {{"RPOPLPUSH", "jobs", "taken"}})) == "199");
+  CHECK(answer_to(story, calls_on({"k", "taken"}, {{"DEL", "k", "taken"}})) == "2");
+  CHECK(answer_to(story, calls_on({"jobs"}, {{"LPOP", "jobs"}, {"RPUSH", "jobs", "more"}})) ==
+        "DISKFULL");
+
+  fill_two_disks(story, 3);
+  CHECK(answer_to(story, {"LPOP", "jobs"}) == "DISKFULL");
+  CHECK(answer_to(story, delete_request("other")) == "DISKFULL");
+
+  for (const size_t i : {kB, kC}) story.node(i).tell_disk_space(kEmptyDisk);
+  CHECK(story.run_without({kC}, kX, call_request({"LLEN", "jobs"})) == "49");
+  CHECK(story.read(kX, "other") == "v");
+  CHECK(answer_to(story, {"RPUSH", "jobs", "more"}) == "50");
+}
+
+TEST_CASE(
+    "full disks: a script that begins by taking a job may write, while half the reserve lasts") {
+  const std::string take =
+      "local job = redis.call('LPOP', KEYS[1]) "
+      "redis.call('SET', KEYS[2], job) return job";
+  const std::string renew = "return redis.call('SET', KEYS[2], 'a', 'PX', 100000)";
+  const std::string add = "redis.pcall('RPUSH', KEYS[1], 'd') return redis.call('DEL', KEYS[2])";
+  WriteStory story;
+  REQUIRE(answer_to(story, {"RPUSH", "jobs", "a", "b", "c"}) == "3");
+  fill_two_disks(story, 9);
+  CHECK(run_script(story, renew) == "DISKFULL");
+  CHECK(run_script(story, take) == "a");
+  CHECK(run_script(story, renew) == "OK");
+  CHECK(run_script(story, add) == "DISKFULL");
+  CHECK(answer_to(story, {"DEL", "lock"}) == "1");
+  fill_two_disks(story, 7);
+  CHECK(run_script(story, take) == "DISKFULL");
+  CHECK(answer_to(story, {"LRANGE", "jobs", "0", "-1"}) == "b c");
+}
+
+TEST_CASE("full disks: a value that is too large for them is refused before it is stored") {
+  WriteStory story({}, ClusterOptions().promise_slots, std::chrono::hours(1), node::kSmallBytesMax);
+  for (const size_t i : {kB, kC}) story.node(i).tell_disk_space({70 << 20, 400 << 20});
+  story.prepare("k", "small");
+  CHECK(answer_to(story, put_request("k", std::string(5 << 20, 'v'))) == "DISKFULL");
+  CHECK(story.run_without({kC}, kX, get_request("k")) == "small");
+}
+
+TEST_CASE("full disks: one of them keeps its reserve while the other owners have room") {
+  WriteStory story;
+  REQUIRE(answer_to(story, {"RPUSH", "jobs", "a", "b", "c"}) == "3");
+  story.node(kA).tell_disk_space({kEmptyDisk.reserve() / 2, kEmptyDisk.total});
+  story.read(kA, "jobs");  // its coordinator hears of that
+  story.run_for(std::chrono::seconds(1));
+  const uint64_t stored = story.node(kA).metrics().replica_merges;
+  CHECK(story.run(kA, call_request({"RPUSH", "jobs", "d"})) == "4");
+  CHECK(story.run(kA, call_request({"LPOP", "jobs"})) == "a");
+  CHECK(story.node(kA).metrics().replica_merges == stored);
+}
+
+}  // namespace
+}  // namespace torc::sim::full_disk_test
