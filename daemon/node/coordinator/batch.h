@@ -41,6 +41,7 @@ class Batch {
     uint64_t flush = 0;             // the last one of the key's database before that
     uint64_t hold = 0;              // the ballot under which their pipeline has happened
     std::vector<NodeId> holders{};  // of that
+    std::vector<NodeId> keepers{};  // those holders that have taken its store
 
     bool is_bound() const { return !sent.empty() || hold != 0; }
   };

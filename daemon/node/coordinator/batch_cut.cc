@@ -165,8 +165,8 @@ void Batch::store_again(Row& row) {
   if (!next.is_bound()) next.flush = key.flush;
   if (rounds_.terms.holds && rows_.size() > 1) {
     next.hold = row.ballot.hlc;
-    for_each_of(row.promised,
-                [&](uint32_t owner) { next.holders.push_back(row.round.link(owner).member); });
+    next.holders = row.round.members(row.promised);
+    next.keepers = row.round.members(row.promised & row.round.answered);
   }
   if (key.has_effect) next.sent.push_back({row.ballot.hlc, {}});
   std::vector<Command> own;

@@ -389,11 +389,14 @@ bool Batch::look_up_sent(const Row& row, const storage::RecordView& base) {
   const uint64_t own = log.last_of(writer());
   const auto found = std::ranges::find_if(
       past.sent, [&](const Sent& sent) { return sent.ballot == own || sent.ballot == log.base; });
-  if (past.hold != 0 && runtime_.keeps(Rule::kRetryUnderHold)) {
-    ReplicaSet holders = 0;
-    for (const NodeId member : past.holders) {
-      if (const auto owner = row.round.index_of(member)) holders |= 1u << *owner;
-    }
+  const bool is_overwritten =
+      !past.sent.empty() && log.base >= past.sent.front().ballot && are_all_blind();
+  // A majority has taken the store while its hold stood, so every later command has come after it.
+  const bool has_kept_order =
+      (found != past.sent.end() || is_overwritten) &&
+      row.round.majority().of_old().is_met_by(row.round.set_of(past.keepers));
+  if (past.hold != 0 && !has_kept_order && runtime_.keeps(Rule::kRetryUnderHold)) {
+    const ReplicaSet holders = row.round.set_of(past.holders);
     // Whoever has passed the hold, or read other owners, may have seen later commands of the
     // pipeline without these.
     const bool is_passed = found == past.sent.end() && base.version.hlc >= past.hold &&
@@ -407,7 +410,7 @@ bool Batch::look_up_sent(const Row& row, const storage::RecordView& base) {
   const uint64_t first = past.sent.front().ballot;
   if (found != past.sent.end()) {
     if (runtime_.keeps(Rule::kFindInLog)) happened_ = &found->outcomes;
-  } else if (log.base >= first && are_all_blind()) {
+  } else if (is_overwritten) {
     // Whether or not they were stored: they count as just before that write, and nobody saw them.
     if (runtime_.keeps(Rule::kFindBase)) happened_ = &past.sent.front().outcomes;
   } else if (std::max({log.base, log.forgotten, own}) >= first &&

@@ -269,6 +269,7 @@ void Rounds::on_answer(Row& row, NodeId from, const ReplyHead& head, std::string
 void Rounds::on_view_changed(Row& row) {
   if (row.stage == Stage::kParked || !is_outdated(row)) return;
   if (row.stage != Stage::kStoring || !row.is_asked) return begin(row);
+  if (terms.holds && terms.is_ordered && finish_at_holders(row)) return;
   if (runtime_.keeps(Rule::kFreshTally)) return touch(row, News::kRefused);
   const ReplicaSet answered = row.round.answered;
   row.round.address(row.round.partition(), Rule::kJointWrites);

@@ -37,7 +37,7 @@ struct Row {
   // ---- Set by the caller
   std::string key;
   storage::Wanted wanted = storage::Wanted::kWhole;
-  bool may_retry = false;  // as in RequestHead
+  bool may_retry = false;  // for Remark::kMayRetry
   Payer payer = Payer::kRow;
   size_t room = 0;  // for its record
 
@@ -88,8 +88,11 @@ struct Row {
   std::string record{};
   ReplicaSet promised = 0;  // had answered the ask
   ReplicaSet holders = 0;   // have the record already
-  bool is_for_all = true;   // else for the fastest majority
-  bool had_value = false;   // as an owner has answered a weak deletion
+  // Not 0: the epoch of a pipeline's store is over. It goes on until these owners have answered,
+  // which have its hold and are still owners.
+  ReplicaSet last_holders = 0;
+  bool is_for_all = true;  // else for the fastest majority
+  bool had_value = false;  // as an owner has answered a weak deletion
 
   // ---- What a Batch notes
   Copy* granted = nullptr;  // among the copies; the run has its bytes
@@ -242,6 +245,8 @@ class Rounds final : public Part {
   Row* next_with_news();
   void advance_asking(Row& row);
   void advance_storing(Row& row);
+  // False: the row's holds are too few to count in the new epoch.
+  bool finish_at_holders(Row& row);
   bool is_store_hopeful(const Row& row) const;
   void note_missed(const Row& row);
 

@@ -23,6 +23,7 @@ void Rounds::begin_store(Row& row, RequestHead head, std::string&& record, Repli
   row.record = std::move(record);
   row.promised = row.round.answered;
   row.holders = holders;
+  row.last_holders = 0;
   row.fetch.awaited = 0;
   row.copies.clear();
   open_bytes_ += row.record.size();
@@ -89,6 +90,13 @@ std::optional<Admission> Rounds::admission(const Row& row, size_t record_bytes) 
 
 void Rounds::advance_storing(Row& row) {
   const Round& round = row.round;
+  if (row.last_holders != 0) {
+    const ReplicaSet missing = row.last_holders & ~round.answered;
+    if ((missing & round.possible()) != 0) return;
+    // The new owners need a record, which the retry brings them. They need no check.
+    const bool is_checked = missing == 0 && row.store.verb == Verb::kCheck;
+    return touch(row, is_checked ? News::kEnough : News::kRefused);
+  }
   if (is_enough(row, round.answered)) return touch(row, News::kEnough);
   // It may have been purged since it was read.
   if (row.store.verb == Verb::kRepair && round.refused != 0) return touch(row, News::kRefused);
@@ -109,6 +117,28 @@ void Rounds::advance_storing(Row& row) {
                              "too few replicas have room on their disks: " + round.who_answered()}
                 : ErrorReply{ErrorReply::kTimeout,
                              round.who_answered() + "; torc status tells if a store is damaged"});
+}
+
+// Other keys of the pipeline may be stored already, so no other command may come between the hold
+// and this store. A retry under a new ballot would let one in. So the store first goes to the
+// owners that have the hold, in the new epoch. The retry then finds it, and only has to spread it.
+bool Rounds::finish_at_holders(Row& row) {
+  Round& round = row.round;
+  const ClusterView& view = context_.cluster.newest_view();
+  if (row.doubts != context_.doubts ||
+      flush_for(view, row.store, row.key, runtime_.config.rules) > round.epoch()) {
+    return false;
+  }
+  Round next(context_.links);
+  next.address(round.partition(), Rule::kJointWrites);
+  const ReplicaSet holders = next.set_of(round.members(row.promised));
+  if (!next.majority().of_old().is_met_by(holders)) return false;
+  row.last_holders = round.set_of(next.members(holders));
+  round.restamp();
+  row.is_late = true;  // each answer may be the last one that it waits for
+  send_store(row, round.later & row.last_holders);
+  touch(row);
+  return true;
 }
 
 // The store has ended the locks, so to wait for a slow sync holds up nobody.

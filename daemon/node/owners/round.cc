@@ -10,12 +10,23 @@ void Round::address(uint32_t partition, Rule joint, std::span<const NodeId> left
   epoch_ = links_->cluster().newest_view().epoch();
   partition_ = partition;
   owners_ = links_->owners_of(partition, links_->runtime().keeps(joint));
-  left_out_ = 0;
-  for (const NodeId member : left_out) {
-    if (const auto owner = index_of(member)) left_out_ |= 1u << *owner;
-  }
+  left_out_ = left_out.empty() ? 0 : set_of(left_out);
   judge_liveness();
   clear();
+}
+
+std::vector<NodeId> Round::members(ReplicaSet owners) const {
+  std::vector<NodeId> ids;
+  for_each_of(owners, [&](uint32_t owner) { ids.push_back(link(owner).member); });
+  return ids;
+}
+
+ReplicaSet Round::set_of(std::span<const NodeId> members) const {
+  ReplicaSet owners = 0;
+  for (const NodeId member : members) {
+    if (const auto owner = index_of(member)) owners |= 1u << *owner;
+  }
+  return owners;
 }
 
 std::expected<Quorum, std::string> Round::quorum_of(Level level, bool at_least_majority) const {

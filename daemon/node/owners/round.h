@@ -10,6 +10,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "daemon/node/owners/links.h"
 #include "daemon/node/owners/quorum.h"
@@ -35,6 +36,9 @@ class Round {
     reachable_ = owners_->live & ~left_out_;
   }
 
+  // Its next messages are of the newest epoch, though it counts the owners of its own.
+  void restamp() { epoch_ = links_->cluster().newest_view().epoch(); }
+
   uint64_t epoch() const { return epoch_; }
   uint32_t partition() const { return partition_; }
   // The owners, or their roles, have changed since; or this flush is later.
@@ -48,6 +52,10 @@ class Round {
     }
     return std::nullopt;
   }
+
+  std::vector<NodeId> members(ReplicaSet owners) const;
+  // Those of the members that are owners.
+  ReplicaSet set_of(std::span<const NodeId> members) const;
 
   ReplicaSet all() const { return owners_->from | owners_->to; }
   // Whose records count. What was acknowledged is with the old owners; a new one may have only a

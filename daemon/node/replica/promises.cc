@@ -55,6 +55,12 @@ Promises::Answer Promises::read(KeyId key, Instant now) const {
   return end <= now ? Answer{Answer::kHeld} : Answer{.verdict = Answer::kWaits, .until = end};
 }
 
+storage::Version Promises::holder(KeyId key, Instant now) const {
+  const Busy* const busy = has_holds() ? find(key) : nullptr;
+  const bool stands = busy != nullptr && busy->hold == busy->promise && end_of_lock(*busy) > now;
+  return stands ? busy->hold : storage::Version();
+}
+
 void Promises::end_hold(KeyId key, const storage::Version& ballot) {
   auto* const busy = find(key);
   if (busy == nullptr || busy->hold != ballot) return;

@@ -54,6 +54,8 @@ class Promises {
   // As the last renewal of its lock has told.
   bool is_locked_for_long(KeyId key) const;
   bool has_holds() const { return holds_ > 0; }
+  // The ballot whose hold on the key has neither lapsed nor been passed; zero if there is none.
+  storage::Version holder(KeyId key, Instant now) const;
   // No store of this ballot will come.
   void end_hold(KeyId key, const storage::Version& ballot);
   // Both change only the locks that the ballot still has.

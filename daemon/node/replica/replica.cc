@@ -100,7 +100,11 @@ void Replica::serve(const Asker& asker, std::string_view entries, uint64_t cooki
                   notices_.newest(entry.id) > head.time ? ReplyHead::kOk : ReplyHead::kRefused);
     } else if (head.verb >= Verb::kRelease) {
       if (head.verb == Verb::kNotice) notices_.add(entry.id, head.time);
-      if (head.verb == Verb::kCheck) answers.add(head.round, check(asker, entry));
+      if (head.verb == Verb::kCheck) {
+        const ReplyHead::Status status = check(asker, entry);
+        answers.add(head.round, status);
+        if (keeps_hold(entry.id, ballot, status)) continue;
+      }
       promises_.end_hold(entry.id, ballot);
       release(entry.id, ballot);
     } else {
@@ -175,6 +179,13 @@ ReplyHead::Status Replica::check(const Asker& asker, const Entry& entry) const {
                  !runtime_.keeps(Rule::kCheckUnchanged)
              ? ReplyHead::kOk
              : ReplyHead::kRefused;
+}
+
+// The entry will come again. A command that passed the hold meanwhile would leave the outcome of
+// the pipeline's command unknown.
+bool Replica::keeps_hold(Promises::KeyId key, const storage::Version& ballot,
+                         ReplyHead::Status status) const {
+  return status == ReplyHead::kLater && promises_.holder(key, runtime_.now.at) == ballot;
 }
 
 void Replica::wait(Promises::KeyId key, const Asker& asker, const Entry& entry, Instant until) {
@@ -274,7 +285,8 @@ void Replica::store(const Entry& entry, Stores& stores, storage::MergeRecords& m
                     record->version.hlc, is_weak && !record->is_only_log()};
   if (const auto status = check_store(entry, *record, store, stores.asker.epoch);
       status != ReplyHead::kOk) {
-    release(store.key, {store.version, stores.asker.id});
+    const storage::Version ballot{store.version, stores.asker.id};
+    if (!keeps_hold(store.key, ballot, status)) release(store.key, ballot);
     return answers.add(head.round, status);
   }
   // A large intent can arrive after its notice.
@@ -332,8 +344,13 @@ ReplyHead::Status Replica::check_store(const Entry& entry, const RecordView& rec
   if ((record.is_only_log() ? storage::oldest_hlc(record) : record.version.hlc) <= fence_.refused())
     return ReplyHead::kRefused;
   if (verb == Verb::kWeak) return ReplyHead::kOk;
+  // A later write may have got its promises from other owners, and overtake the store of a hold on
+  // its way here. It does not need this owner, and the hold does.
+  const uint64_t held_by = promises_.holder(store.key, runtime_.now.at).hlc;
+  if (held_by != 0 && held_by < record.version.hlc) return ReplyHead::kLater;
+  // No read has found the value expired under a hold, since reads wait for that.
   if (entry.head.time != 0 && entry.head.time <= expiry_.refused() &&
-      runtime_.keeps(Rule::kRenewInTime)) {
+      held_by != record.version.hlc && runtime_.keeps(Rule::kRenewInTime)) {
     return ReplyHead::kRefused;
   }
   const Promises::Passage passage = promises_.judge_store(store.key, record.version.hlc);

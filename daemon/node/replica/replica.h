@@ -117,6 +117,8 @@ class Replica final : public Part {
                                 const Store& store, uint64_t epoch);
   // It may have been purged here since it was read elsewhere.
   bool may_be_purged(uint32_t partition, uint64_t closed, const storage::RecordView& record) const;
+  bool keeps_hold(Promises::KeyId key, const storage::Version& ballot,
+                  ReplyHead::Status status) const;
   void wait(Promises::KeyId key, const Asker& asker, const Entry& entry, Instant until);
   void release(Promises::KeyId key, const storage::Version& ballot);
   // The asks that wait for the key are judged anew.
