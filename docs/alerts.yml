@@ -68,7 +68,7 @@ groups:
           action: See `torc check`.
       - alert: TorcAlarm
         # Other rules tell of the first two. A small cluster may be meant so, and a notice asks for nothing.
-        expr: torc_condition{id!~"keys_unavailable|member_down|too_few_members|depends_on_rack|loss_accepted|versions_differ"} == 1
+        expr: torc_condition{id!~"keys_unavailable|member_down|too_few_members|depends_on_rack|loss_accepted|versions_differ|upgrade_open"} == 1
         for: 1m
         labels: {severity: warning}
         annotations:

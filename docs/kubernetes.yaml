@@ -59,7 +59,7 @@ spec:
             matchLabels: {app: torc}
       containers:
         - name: torcd
-          image: registry.example/torc:0.2.0
+          image: registry.example/torc:0.3.0
           args:
             - --name=$(POD_NAME)
             - --bootstrap-expect=3

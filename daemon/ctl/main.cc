@@ -11,6 +11,7 @@
 #include <functional>
 #include <span>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -23,6 +24,7 @@
 #include "daemon/ctl/offline_commands.h"
 #include "daemon/ctl/plan_words.h"
 #include "daemon/ctl/terminal.h"
+#include "daemon/ctl/upgrade_command.h"
 #include "daemon/input/nearest.h"
 #include "daemon/input/number.h"
 #include "daemon/input/quantity.h"
@@ -478,6 +480,19 @@ int main(int argc, char** argv) {
           [&](Client& client) { return ring(client, svg_file, json); })
       ->add_option("--svg", svg_file, "draw the ring to this file")
       ->type_name("FILE");
+  bool waits = false;
+  bool finalizes = false;
+  CLI::App* upgrading = command(
+      "upgrade", "show each member's release, and the next step of an upgrade",
+      [&](Client& client) {
+        return finalizes ? finalize_upgrade(client, json) : show_upgrade(client, waits, json);
+      });
+  CLI::Option* const waiting =
+      upgrading->add_flag("--wait", waits, "return once it is safe to restart the next member");
+  upgrading->add_subcommand("finalize", "end the upgrade: no member can go back afterwards")
+      ->excludes(waiting)
+      ->callback([&finalizes] { finalizes = true; });
+  upgrading->require_subcommand(0, 1);
   std::vector<std::string> lost;
   command("check", "check that all daemons agree on one correct ring",
           [&](Client& client) {
@@ -626,6 +641,11 @@ int main(int argc, char** argv) {
   auto client = Client::connect(target->endpoints, credentials);
   if (!client && had_mark && client.error().contains("WRONGPASS")) {
     credentials.password = *password;  // earlier releases have hashed the mark, too
+    client = Client::connect(target->endpoints, credentials);
+  }
+  // `upgrade --wait` follows a restart, and the daemon may not listen yet.
+  for (int tries = 1; !client && waits && tries < kTriesMax; ++tries) {
+    std::this_thread::sleep_for(kRetryDelay);
     client = Client::connect(target->endpoints, credentials);
   }
   if (!client) {

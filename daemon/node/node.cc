@@ -30,6 +30,7 @@ std::optional<Command> command_from(RequestId id, Request& request, Instant dead
 // ---- Which part a message or a request goes to
 
 void Node::Impl::on_peer_message(pb::Envelope& message, Permit permit) {
+  if (is_member() && !marker_.is_ready_for(message)) return;
   // A parcel is judged when it has come.
   if (message.has_parcel_offer()) {
     const pb::ParcelOffer& offer = message.parcel_offer();
@@ -87,6 +88,8 @@ void Node::Impl::answer(pb::Envelope& message, Judgment::Outsider outsider) {
       if (message.has_handoff()) return repairer_.on_message(message);
       gossip_.answer_removed(message);
       return;
+    case Judgment::Outsider::kOutdated:
+      return gossip_.answer_outdated(message);
   }
 }
 
@@ -179,6 +182,8 @@ void Node::Impl::take(pb::Envelope& message, bool tells_health, Permit permit) {
       return flusher_.on_order(message);
     case Message::kFlushReply:
       return flusher_.on_reply(message);
+    case Message::kMarkOrder:
+      return marker_.on_order(message);
     case Message::kClientsOrder:
       return clients_.on_order(message);
     case Message::kClientsReply:
@@ -212,8 +217,9 @@ void Node::Impl::take(pb::Envelope& message, bool tells_health, Permit permit) {
     case Message::kParcelOffer:
     case Message::kParcelPull:
     case Message::kParcelPiece:
-    case Message::MESSAGE_NOT_SET:
       return;
+    case Message::MESSAGE_NOT_SET:
+      return runtime_.note_unknown(from, "a kind of message");
   }
 }
 
@@ -424,6 +430,8 @@ void Node::Impl::run_for_client(RequestId id, Request& request) {
     changes_.on_commit(id, *commit);
   } else if (std::holds_alternative<AbortRequest>(request)) {
     changes_.on_abort(id);
+  } else if (std::holds_alternative<FinalizeRequest>(request)) {
+    changes_.on_finalize(id);
   } else if (const auto* loss = std::get_if<AcceptLossRequest>(&request)) {
     disk_doubt_.accept_loss(id, loss->member);
   } else if (const auto* migration = std::get_if<MigrationRequest>(&request)) {
@@ -572,6 +580,7 @@ void Node::Impl::follow_catch_up() {
 void Node::Impl::on_state_ready() {
   cluster_.self = state_.id();
   config_.name = state_.name();
+  marker_.start(state_.format());
   clock_.start(state_.hlc_ceiling());
   expiry_clock_.start(state_.expiry_floor(), state_.majority_floor());
   fence_.start(state_.closed());
@@ -599,6 +608,8 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
   const ClusterView& view = *cluster_.view;
   runtime_.metrics.epoch = view.epoch();
   runtime_.metrics.digest = view.digest();
+  runtime_.metrics.version = view.version();
+  marker_.on_view_changed();
   runtime_.env.log(LogLevel::kInfo,
                    "epoch " + std::to_string(view.epoch()) +
                        ", members: " + std::to_string(view.topology().body().members_size()) +
@@ -729,6 +740,8 @@ NodeMetrics Node::Impl::metrics() const {
   NodeMetrics metrics = runtime_.metrics;
   metrics.alarms = runtime_.conditions.standing().size();
   metrics.conditions |= runtime_.conditions.bits();
+  if (is_member() && metrics.version < config_.newest_version)
+    metrics.conditions.set(std::to_underlying(Condition::kUpgradeOpen));
   metrics.unready = unready().why;
   metrics.ready = metrics.unready.empty();
   metrics.has_its_data = is_member() && disk_doubt_.has_its_data();

@@ -22,6 +22,7 @@
 #include "daemon/node/epochs/durable_state.h"
 #include "daemon/node/epochs/epoch_proposer.h"
 #include "daemon/node/epochs/flusher.h"
+#include "daemon/node/epochs/format_marker.h"
 #include "daemon/node/epochs/founder.h"
 #include "daemon/node/epochs/gossip_link.h"
 #include "daemon/node/epochs/joiner.h"
@@ -249,6 +250,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   FrameGate gate_{runtime_, cluster_, twin_, disk_doubt_, return_check_};
   DurableState state_{runtime_};
   TopologyKeeper keeper_{runtime_, cluster_};
+  FormatMarker marker_{runtime_, cluster_};
   RackCheck rack_check_{runtime_, cluster_};
   AgreementLink agreement_{runtime_, cluster_, disk_, keeper_};
   EpochProposer proposer_{runtime_, cluster_, health_, disk_, keeper_, agreement_};
@@ -313,6 +315,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
       runtime_, cluster_, time_, health_, disk_, key_counter_, [this](pb::StatusReply& reply) {
         copy_receiver_.describe(reply);
         repairer_.describe(reply);
+        marker_.describe(reply);
       }};
   ChangeDesk changes_{runtime_, cluster_, time_, status_, propose_};
   TagDesk tags_{runtime_, cluster_};

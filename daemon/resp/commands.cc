@@ -69,6 +69,7 @@ constexpr auto kOwnCommands = std::to_array<Command>({
     {{"TORC.CONSISTENCY", -1, "fast", {}, "connection", "Shows or sets this connection's levels"}, handlers::consistency},
     {{"TORC.DEL", -2, "write", {1, 1, 1}, "keyspace", "Deletes a key at a level"}, handlers::del_at},
     {{"TORC.DELV", -4, "write", {1, 1, 1}, "string", "Deletes the values of a causal key that a read has seen"}, handlers::del_causal},
+    {{"TORC.FINALIZE", 1, "admin", {}, "", "Finalizes an upgrade: no member can go back to the previous release"}, handlers::finalize},
     {{"TORC.GET", -2, "readonly fast", {1, 1, 1}, "string", "Reads a value at a level"}, handlers::get_at},
     {{"TORC.GETV", -2, "readonly fast", {1, 1, 1}, "string", "Reads the values of a causal key, with the context for writing"}, handlers::get_causal},
     {{"TORC.HOTKEYS", 1, "readonly", {}, "", "The keys that this daemon was asked for most in the last second, with their rates"}, handlers::hot_keys},

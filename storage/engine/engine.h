@@ -35,6 +35,11 @@ inline constexpr std::string_view kDamageAdvice =
 // whether the others have the same, and so must keep its store.
 inline constexpr std::string_view kBadSectorWords = "the disk cannot read a sector";
 
+// The newest data format that this program knows.
+constexpr uint32_t kFormat = 6;
+// A store has this format until it is raised, so that the previous release can still open it.
+constexpr uint32_t kPreviousFormat = 5;
+
 struct Mutation {
   std::string key;
   std::optional<std::string> value;  // nullopt deletes
@@ -136,6 +141,13 @@ class Engine {
   // but one at a time.
   virtual Result<BackupList> backup(const BackupStep& /*step*/) {
     return std::unexpected(Status(StatusCode::kUnsupported, "this store has no backups"));
+  }
+
+  // The format that the store is marked with. A release refuses a store whose format it lacks.
+  virtual uint32_t format() { return kPreviousFormat; }
+  // Marks it with a newer one, durably. REQUIRES: format() < `newer` <= kFormat.
+  virtual Status raise_format(uint32_t /*newer*/) {
+    return {StatusCode::kUnsupported, "this store cannot be marked with a format"};
   }
 
   virtual EngineFigures figures() { return {}; }

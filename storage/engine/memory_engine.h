@@ -4,6 +4,7 @@
 // thread; a visitor must not call back.
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <mutex>
 
@@ -23,6 +24,11 @@ class MemoryEngine : public Engine {
               const Snapshot* at) override;
   Status delete_range(std::string_view begin, std::string_view end, bool sync) override;
   uint64_t approximate_bytes(std::string_view begin, std::string_view end) override;
+  uint32_t format() override { return format_; }
+  Status raise_format(uint32_t newer) override {
+    format_ = newer;
+    return {};
+  }
 
   // Batches written since the last sync.
   size_t unsynced_batches() const;
@@ -45,6 +51,7 @@ class MemoryEngine : public Engine {
 
   mutable std::mutex mutex_;
   Map map_;
+  std::atomic<uint32_t> format_ = kPreviousFormat;
   std::vector<UndoBatch> unsynced_;
 };
 

@@ -60,6 +60,8 @@ class SweptEngine final : public Engine {
     return engine_.uncompressed_bytes(begin, end);
   }
   Result<BackupList> backup(const BackupStep& step) override { return engine_.backup(step); }
+  uint32_t format() override { return engine_.format(); }
+  Status raise_format(uint32_t newer) override { return engine_.raise_format(newer); }
   EngineFigures figures() override { return engine_.figures(); }
   std::string damage() override { return engine_.damage(); }
 

@@ -20,6 +20,7 @@ namespace torc::storage {
 namespace {
 
 bool runs_alone(const StorageRequest& request) {
+  if (const auto* const meta = std::get_if<WriteMeta>(&request.op)) return meta->format != 0;
   return std::holds_alternative<ReadRecords>(request.op) ||
          std::holds_alternative<ReadRange>(request.op) ||
          std::holds_alternative<OpenSnapshot>(request.op) ||
@@ -105,7 +106,11 @@ std::vector<StorageResult> BatchExecutor::finish(Batch& batch) const {
     batch.answer_usage(usage);
   }
   std::vector<StorageResult> results = batch.take_results();
-  for (StorageResult& result : results) result.disk_mark = disk_mark_;
+  for (StorageResult& result : results) {
+    result.disk_mark = disk_mark_;
+    if (auto* const meta = std::get_if<ReadMetaResult>(&result.value))
+      meta->format = engine_.format();
+  }
   return results;
 }
 
@@ -231,6 +236,15 @@ StorageResult BatchExecutor::execute_alone(StorageRequest& request) {
   if (const auto* close = std::get_if<CloseSnapshot>(&request.op)) {
     bulk_.close_snapshot(close->snapshot);
     return {request.tag, {}, CloseSnapshotResult{}};
+  }
+  if (const auto* meta = std::get_if<WriteMeta>(&request.op)) {
+    if (meta->format > engine_.format()) {
+      if (Status marked = engine_.raise_format(meta->format); !marked.ok())
+        return {request.tag, std::move(marked), {}};
+    }
+    std::vector<StorageRequest> alone;
+    alone.push_back(std::move(request));
+    return std::move(execute_batch(alone, true, false).front());
   }
   if (const auto* dropped = std::get_if<DropPartitions>(&request.op)) {
     return {request.tag, drop(*dropped), DropPartitionsResult{}};

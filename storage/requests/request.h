@@ -138,12 +138,15 @@ struct ReadMeta {
 };
 struct ReadMetaResult {
   std::vector<std::optional<std::string>> values;  // in the order of the names
+  uint32_t format = 0;                             // of the store
 };
 struct WriteMeta {
   std::vector<std::pair<std::string, std::string>> values;
   std::vector<std::string> removed{};  // names
   // The disk mark goes on above this, also if this write fails. REQUIRES: something is written.
   uint64_t disk_mark_min = 0;
+  // Not 0: the store is first marked with this format, unless it has that or a newer one.
+  uint32_t format = 0;
 };
 struct WriteMetaResult {};
 

@@ -175,8 +175,11 @@ Status Checkpoints::open_draft() {
   if (Status status = write_file(draft() / kAboutFile, about_); !status.ok()) return status;
   const std::string sum = CheckpointReader::checksum_of(about_);
   if (Status status = write_file(draft() / kAboutSumFile, sum); !status.ok()) return status;
+  // A part has the format of its store, so a release that opens the one can restore the other.
+  const auto format = read_format(db_.GetName());
+  if (!format) return format.error();
   // It syncs the directory, too.
-  if (Status status = write_format(draft(), kFormat); !status.ok()) return status;
+  if (Status status = write_format(draft(), format->value_or(kFormat)); !status.ok()) return status;
   if (const auto about = CheckpointReader::about(draft()); !about) return about.error();
   auto reader = CheckpointReader::open(draft(), CheckpointReader::Logs::kIgnore, kCheckedFilesMax);
   if (!reader) return reader.error();

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "storage/common/status.h"
+#include "storage/engine/engine.h"
 
 namespace torc::storage {
 
@@ -23,10 +24,8 @@ constexpr std::string_view kAcceptLossFile = "ACCEPT-LOSS";
 // RocksDB begins a store with it, and a repair, and goes on with another one at once.
 constexpr std::string_view kFirstManifest = "MANIFEST-000001";
 
-// The format that this program writes. A store is given it when it is opened, which keeps earlier
-// releases out.
-constexpr uint32_t kFormat = 5;
-// From this one on a store is read as it is. Format 1 is migrated first (format_migration.h).
+// From this format on a store is read as it is. Format 1 is migrated first (format_migration.h). A
+// store that is older than kPreviousFormat is marked with that when it is opened.
 constexpr uint32_t kFormatReadableMin = 2;
 
 // kUnsupported for another format. `called` names the store in the error.

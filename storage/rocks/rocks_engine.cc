@@ -4,6 +4,7 @@
 #include <rocksdb/write_batch.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cassert>
 #include <filesystem>
 
@@ -64,6 +65,7 @@ struct RocksEngine::Impl {
         reclaimer(*db),
         checkpoints(*db, dir) {}
 
+  std::atomic<uint32_t> format = 0;
   Examination examination;
   std::vector<fs::path> kept_files;
   std::unique_ptr<DirLock> dir_lock;
@@ -218,10 +220,22 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
     if (!status.ok()) return std::unexpected(status);
     engine->impl_->mark_synced();  // from now on a store without a mark has lost it
   }
-  if (*format != kFormat) {
-    if (Status status = write_format(dir, kFormat); !status.ok()) return std::unexpected(status);
+  engine->impl_->format = format->value_or(0);
+  if (engine->format() < kPreviousFormat) {
+    if (Status status = engine->raise_format(kPreviousFormat); !status.ok())
+      return std::unexpected(status);
   }
   return engine;
+}
+
+uint32_t RocksEngine::format() {
+  return impl_->format;
+}
+
+Status RocksEngine::raise_format(uint32_t newer) {
+  Status status = write_format(impl_->db->GetName(), newer);
+  if (status.ok()) impl_->format = newer;
+  return status;
 }
 
 std::vector<Result<std::optional<std::string>>> RocksEngine::multi_get(

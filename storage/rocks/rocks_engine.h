@@ -65,6 +65,8 @@ class RocksEngine : public Engine {
   uint64_t approximate_bytes(std::string_view begin, std::string_view end) override;
   uint64_t uncompressed_bytes(std::string_view begin, std::string_view end) override;
   Result<BackupList> backup(const BackupStep& step) override;
+  uint32_t format() override;
+  Status raise_format(uint32_t newer) override;
   EngineFigures figures() override;
   std::string damage() override;
 

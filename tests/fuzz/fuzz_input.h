@@ -76,7 +76,7 @@ inline std::string wire_bytes(const Piece& piece, uint64_t cluster_id) {
   const auto put = [&wire](uint64_t value, size_t bytes) {
     for (size_t i = 0; i < bytes; ++i) wire.push_back(static_cast<char>(value >> (8 * i)));
   };
-  put(node::kProtocolVersion, 4);
+  put(node::kOldestVersion, 4);
   put(piece.bytes.size(), 4);
   put(piece.is_of_newcomer ? 0 : cluster_id, 8);
   put(XXH3_64bits(piece.bytes.data(), piece.bytes.size()), 8);

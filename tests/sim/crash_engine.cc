@@ -6,6 +6,8 @@
 
 #include "storage/engine/sweeper.h"
 
+#include "storage/keys/key_codec.h"
+
 namespace torc::sim {
 
 std::vector<Result<std::optional<std::string>>> CrashEngine::multi_get(
@@ -104,6 +106,16 @@ void CrashEngine::lose_unsynced() {
     assert(status.ok());
     (void)status;
   }
+}
+
+uint32_t CrashEngine::format() {
+  const std::optional<std::string> mark = *memory_.get(storage::meta_key("format"));
+  return mark ? static_cast<uint32_t>(std::stoul(*mark)) : storage::kPreviousFormat;
+}
+
+Status CrashEngine::raise_format(uint32_t newer) {
+  const storage::Mutation mark{storage::meta_key("format"), std::to_string(newer)};
+  return write(std::span(&mark, 1), true);
 }
 
 }  // namespace torc::sim

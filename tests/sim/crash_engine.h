@@ -47,6 +47,9 @@ class CrashEngine : public storage::Engine {
   void compact() {
     if (!spoiled_.empty()) meets_damage(*spoiled_.begin());
   }
+  // The mark is a key here, so that a copy of the disk has it, too.
+  uint32_t format() override;
+  Status raise_format(uint32_t newer) override;
   std::string damage() override { return damage_.message(); }
 
  private:

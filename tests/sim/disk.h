@@ -84,6 +84,8 @@ class Disk {
   // A compaction drops what is purged, and sheds expired values. Some writes are followed by one.
   void sweep() { engine_->sweep(); }
 
+  uint32_t format() { return engine_->format(); }
+
   DiskConfig& config() { return config_; }
   const DiskFigures& figures() const { return figures_; }
 

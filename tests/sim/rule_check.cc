@@ -25,7 +25,7 @@ constexpr std::array<const char*, node::kRules> kRuleNames = {
     "keep-decision", "read-twice", "intend-read", "recover-by-intents", "fence-each",
     "abort-is-decided", "prove-commit", "keep-proof", "decide-then-resolve", "decide-under-weak",
     "decide-after-flush", "pages-first", "checkpoint-agreed", "fence-generation",
-    "flush-is-held", "unknown-after-flush"};
+    "hold-back-new", "mark-all-first", "mark-before-use", "flush-is-held", "unknown-after-flush"};
 // clang-format on
 constexpr size_t kNodes = 4;
 constexpr double kMinutes = 0.2;
@@ -64,6 +64,7 @@ bool check_rules(unsigned jobs, uint64_t seeds_max) {
     const uint64_t seeds = is_purge ? seeds_max * 10 : seeds_max;
     options.topology = options.restless = moves;
     options.flushes = rule >= node::Rule::kFlushIsHeld;
+    options.upgrade = rule == node::Rule::kHoldBackNew || rule == node::Rule::kMarkAllFirst;
     options.transactions = is_atomic && rule >= node::Rule::kHoldAll && !options.flushes;
     options.queues = rule == node::Rule::kWriteBackFirst || rule == node::Rule::kRoomFirst;
     options.atomic = is_atomic && rule < node::Rule::kHoldAll && !options.queues;

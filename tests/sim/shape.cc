@@ -22,6 +22,12 @@ size_t flush_clients(uint64_t seed, const SimulationOptions& options) {
   return any && options.bug == PlantedBug::kNone ? 5 : 0;
 }
 
+// The operator counts on a fixed set of members.
+bool is_upgraded(uint64_t seed, const SimulationOptions& options) {
+  const bool any = options.upgrade || Random(seed).fork("upgrade").chance(200'000);
+  return any && !options.topology && !options.autopilot && options.bug == PlantedBug::kNone;
+}
+
 ClusterOptions cluster_options(uint64_t seed, const SimulationOptions& options) {
   Random random = Random(seed).fork("shape");
   ClusterOptions cluster;
@@ -143,7 +149,8 @@ Shape shape_of(uint64_t seed, const SimulationOptions& options) {
           .atomic_clients = atomic_clients(seed, options),
           .transaction_clients = transaction_clients(seed, options),
           .queue_workers = queue_workers(seed, options),
-          .flush_clients = flush_clients(seed, options)};
+          .flush_clients = flush_clients(seed, options),
+          .is_upgraded = is_upgraded(seed, options)};
 }
 
 }  // namespace torc::sim

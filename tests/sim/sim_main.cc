@@ -45,6 +45,7 @@ struct Flags {
   bool transactions = false;
   bool queues = false;
   bool flushes = false;
+  bool upgrade = false;
   bool rules = false;
   std::string without;
   bool verbose = false;
@@ -66,6 +67,7 @@ std::string command_line(const Flags& flags, uint64_t seed) {
          (flags.lasting_cuts ? " --lasting-cuts" : "") + (flags.causal ? " --causal" : "") +
          (flags.atomic ? " --atomic" : "") + (flags.transactions ? " --transactions" : "") +
          (flags.queues ? " --queues" : "") + (flags.flushes ? " --flushes" : "") +
+         (flags.upgrade ? " --upgrade" : "") +
          (flags.without.empty() ? "" : " --without " + flags.without);
 }
 
@@ -161,6 +163,8 @@ int main(int argc, char** argv) {
   app.add_flag("--transactions", flags.transactions, "transactions over several keys, likewise");
   app.add_flag("--queues", flags.queues, "workers that block for jobs, likewise");
   app.add_flag("--flushes", flags.flushes, "clients that flush a database, likewise");
+  app.add_flag("--upgrade", flags.upgrade,
+               "daemons of two releases, which are finalized, likewise");
   app.add_option("--without", flags.without, "switch off one rule of moving data");
   app.add_flag("--rules", flags.rules,
                "switch off each rule of moving data in turn, and search for a seed that notices");
@@ -194,6 +198,7 @@ int main(int argc, char** argv) {
   options.transactions = flags.transactions;
   options.queues = flags.queues;
   options.flushes = flags.flushes;
+  options.upgrade = flags.upgrade;
   options.verbose = flags.verbose;
   if (!flags.without.empty()) {
     const auto rule = torc::sim::parse_rule(flags.without);

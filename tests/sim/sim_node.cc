@@ -95,6 +95,8 @@ void SimNode::start() {
   unanswered_ = 0;
   small_reads_.clear();
   awake_since_ = world_.queue.now();
+  const bool goes_back = wants_previous_release_ && disk_.format() == storage::kPreviousFormat;
+  config_.newest_version = goes_back ? node::kOldestVersion : node::kNewestVersion;
   disk_.power_on();
   world_.network.set_up(index_);
   node_ = std::make_unique<node::Node>(config_, *this);
@@ -295,6 +297,7 @@ bool SimNode::on_bytes(node::Channel channel, std::string_view bytes) {
 bool SimNode::receive(node::Channel channel, std::string_view bytes) {
   record(EventKind::kMessage, bytes);
   const auto sink = [this](pb::Envelope& message) {
+    if (message.version() > config_.newest_version) return;  // it cannot read the frame
     if (node_ && !(keeps_ && keeps_(message))) deliver(message);
   };
   const node::FrameError error = channel == node::Channel::kDatagram
@@ -381,6 +384,10 @@ bool SimNode::send(const Address& to, node::Channel channel, const pb::Envelope&
                                 message.gossip().topology_digest());
   }
   check_clock(message);
+  if (message.version() > node::kOldestVersion && message.has_gossip() &&
+      disk_.format() < node::format_of(message.version())) {
+    world_.host.on_violation(index_, "it speaks the new version, but its store is not marked");
+  }
   const auto is_trapped = [this](const Entry& entry) {
     return entry.head.verb == verb_trap_.first;
   };

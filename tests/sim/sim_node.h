@@ -81,6 +81,10 @@ class SimNode : public node::Env, public NetworkEndpoint {
   void set_tags(membership::Tags tags) { config_.tags = std::move(tags); }
   // The next life runs another version of torc.
   void install(std::string version) { config_.version = std::move(version); }
+  // The next life stands in for the previous release, or is of this one. As an operator would have
+  // to, it starts this release if its store is marked with the new format.
+  void install_previous_release(bool is_previous) { wants_previous_release_ = is_previous; }
+  bool runs_previous_release() const { return config_.newest_version < node::kNewestVersion; }
   // With an empty disk it joins under this name.
   void rename(std::string name) { config_.name = std::move(name); }
   // The store that it has lost was a copy of the other's.
@@ -216,6 +220,7 @@ class SimNode : public node::Env, public NetworkEndpoint {
   // read by steps, and its RecordReply has no version.
   std::map<node::RequestId, node::RecordRequest> small_reads_;
 
+  bool wants_previous_release_ = false;
   bool deaf_ = false;
   Sieve keeps_;
   EventQueue::Action trap_;

@@ -17,6 +17,7 @@
 #include "tests/sim/operators.h"
 #include "tests/sim/queue_workload.h"
 #include "tests/sim/refusal_check.h"
+#include "tests/sim/rolling_upgrade.h"
 #include "tests/sim/shape.h"
 #include "tests/sim/transaction_workload.h"
 #include "tests/sim/workload.h"
@@ -59,6 +60,10 @@ class Run {
       attrition_.emplace(cluster_, options.nodes, shape_.cluster.out_after,
                          cluster_.random().fork("attrition"));
     }
+    if (shape_.is_upgraded) {
+      upgrade_.emplace(cluster_, options.faults.has(FaultKind::kCrash),
+                       cluster_.random().fork("upgrade"));
+    }
     NetworkConfig& network = cluster_.network().config();
     if (random_.chance(250'000)) {  // machines far apart
       network.latency_min = milliseconds(5);
@@ -74,6 +79,7 @@ class Run {
     if (options_.topology) compare_topology();
     become_equal();
     restore_purge_age();
+    if (upgrade_) upgrade_->finish();
     write_everywhere();
     read_everything();
     atomic_.check();
@@ -154,9 +160,11 @@ class Run {
     if (!faults_.active() && !(attrition_ && random_.coin())) faults_.start();
     if (options_.lasting_cuts) faults_.cut_until_healed();
     if (attrition_) attrition_->start();
+    if (upgrade_) upgrade_->start();
     step(options_.time, [] { return false; });
     faults_.heal();
     if (attrition_ && cluster_.verdict().clean()) attrition_->end();
+    if (upgrade_) upgrade_->stop();
     workload_.stop();
     causal_.stop();
     atomic_.stop();
@@ -413,6 +421,7 @@ class Run {
   FlushWorkload flushes_;
   Operators operators_;
   std::optional<Attrition> attrition_;
+  std::optional<RollingUpgrade> upgrade_;
 };
 
 }  // namespace

@@ -36,6 +36,8 @@ struct SimulationOptions {
   // Some push jobs, and others block for them, likewise.
   bool queues = false;
   bool flushes = false;
+  // The cluster begins with the previous release, likewise; not while its topology changes.
+  bool upgrade = false;
   bool verbose = false;
   // Every write reads what it replaces. The run is the same to the byte.
   bool joins_all_writes = false;

@@ -260,7 +260,11 @@ void Rounds::on_answer(Row& row, NodeId from, const ReplyHead& head, std::string
     case ReplyHead::kDiskFull:
       round.full |= bit;
       [[fallthrough]];
+    case ReplyHead::kFailed:
+      round.failed |= bit;
+      break;
     default:
+      runtime_.note_unknown(from, "a status");
       round.failed |= bit;
   }
   touch(row);

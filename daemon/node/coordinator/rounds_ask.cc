@@ -142,6 +142,7 @@ void Rounds::take_record(Row& row, uint32_t owner, const ReplyHead& head, std::s
     return;
   }
   if (head.record_bytes > kRecordBytesMax || !row.copies.add(owner, record, head.record_bytes)) {
+    runtime_.note_unknown(row.round.link(owner).member, "a record");
     row.round.failed |= bit;
     return;
   }

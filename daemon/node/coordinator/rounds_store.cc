@@ -18,7 +18,7 @@ void Rounds::store_at_majority(Row& row, RequestHead head, std::string record) {
 }
 
 void Rounds::begin_store(Row& row, RequestHead head, std::string&& record, ReplicaSet holders) {
-  assert(head.verb >= Verb::kCheck && carries_record(head.verb) != record.empty());
+  assert(head.verb != Verb::kRead && carries_record(head.verb) != record.empty());
   row.store = head;
   row.record = std::move(record);
   row.promised = row.round.answered;

@@ -19,7 +19,8 @@ pb::TopologyMember self_as_member(const Runtime& runtime, const ClusterState& cl
   return member;
 }
 
-pb::TopologyBody new_cluster(Runtime& runtime, std::vector<pb::TopologyMember> founders) {
+pb::TopologyBody new_cluster(Runtime& runtime, std::vector<pb::TopologyMember> founders,
+                             uint32_t version) {
   NewCluster founded;
   while (founded.cluster_id == 0) founded.cluster_id = runtime.env.random();
   founded.hash_seed = runtime.env.random();
@@ -28,6 +29,7 @@ pb::TopologyBody new_cluster(Runtime& runtime, std::vector<pb::TopologyMember> f
   founded.partitions = runtime.config.partitions;
   founded.policy = runtime.config.policy;
   founded.out_after_ms = runtime.config.out_after / std::chrono::milliseconds(1);
+  founded.version = version;
   return first_body(founded);
 }
 
@@ -35,7 +37,7 @@ void bootstrap(Runtime& runtime, const ClusterState& cluster, TopologyKeeper& ke
   const pb::TopologyMember self = self_as_member(runtime, cluster);
   std::string wrong = self.weight() == 0 ? "its first member needs a weight" : check_newcomer(self);
   if (wrong.empty()) {
-    auto topology = first_epoch(new_cluster(runtime, {self}));
+    auto topology = first_epoch(new_cluster(runtime, {self}, runtime.config.newest_version));
     if (topology) {
       runtime.env.log(LogLevel::kInfo,
                       "the data directory has no cluster: creating a new, empty one");

@@ -37,7 +37,8 @@ class Bootstrap final : public Part {
 void bootstrap(Runtime& runtime, const ClusterState& cluster, TopologyKeeper& keeper);
 
 // Epoch 1 without its ring, with the parameters of this daemon's configuration.
-pb::TopologyBody new_cluster(Runtime& runtime, std::vector<pb::TopologyMember> founders);
+pb::TopologyBody new_cluster(Runtime& runtime, std::vector<pb::TopologyMember> founders,
+                             uint32_t version);
 
 // This daemon as a member, as its configuration describes it.
 pb::TopologyMember self_as_member(const Runtime& runtime, const ClusterState& cluster);

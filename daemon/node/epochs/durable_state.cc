@@ -120,6 +120,7 @@ std::string DurableState::take(const storage::ReadMetaResult& stored) {
     if (!decoded) return std::string(what) + " does not parse";
     counter = *decoded;
   }
+  format_ = stored.format;
   addresses_ = stored.values[9].value_or("");
   tags_ = stored.values[10].value_or("");
   agreement_ = agreement.value_or("");

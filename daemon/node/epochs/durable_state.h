@@ -46,6 +46,7 @@ class DurableState {
   const std::string& name() const { return name_; }
   // How often a daemon has started on this directory, including this time.
   uint64_t restarts() const { return restarts_; }
+  uint32_t format() const { return format_; }  // of the store
   uint64_t hlc_ceiling() const { return hlc_ceiling_; }
   uint64_t expiry_floor() const { return expiry_floor_; }
   uint64_t majority_floor() const { return majority_floor_; }
@@ -74,6 +75,7 @@ class DurableState {
   std::string name_;
   uint64_t cluster_id_ = 0;
   uint64_t restarts_ = 0;
+  uint32_t format_ = 0;
   uint64_t hlc_ceiling_ = 0;
   uint64_t expiry_floor_ = 0;
   uint64_t majority_floor_ = 0;

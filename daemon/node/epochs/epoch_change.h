@@ -86,6 +86,14 @@ struct EpochChange {
     std::optional<uint32_t> event_classes{};  // as in ClusterView; none: they stay
   };
   std::optional<Flush> flush{};
+
+  // Finalizes an upgrade. REQUIRES: nothing else.
+  struct Finalization {
+    uint64_t layout_epoch =
+        0;  // whose members have marked their stores; it is refused in any other
+    uint32_t version = 0;
+  };
+  std::optional<Finalization> finalization{};
 };
 
 // Makes the members and parameters of `body`, which is before.next_body(), those after the joins,

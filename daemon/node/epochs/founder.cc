@@ -125,13 +125,15 @@ std::string Founder::obstacle() const {
 
 void Founder::begin_attempt() {
   attempt_ = Attempt{.request = {}, .quorum = {}, .until = runtime_.now.at + kPatience};
+  uint32_t version = runtime_.config.newest_version;
   for (const auto& [address, answerer] : answerers_) {
     attempt_->quorum[address] = {answerer.member.id()};
+    version = std::min(version, answerer.newest_version);
   }
   std::vector<pb::TopologyMember> founders = candidates();
   founders.resize(std::min(founders.size(), kFoundersMax));
   attempt_->request.mutable_record()->set_body(
-      new_cluster(runtime_, std::move(founders)).SerializeAsString());
+      new_cluster(runtime_, std::move(founders), version).SerializeAsString());
   membership::Ballot{++round_, cluster_.self}.to(*attempt_->request.mutable_ballot());
   ask_quorum(pb::Agreement::PREPARE);
 }
@@ -149,7 +151,8 @@ void Founder::on_answer(const pb::Envelope& message) {
   const Address asked = Address::from_bytes(answer.asked());
   if (asked != runtime_.config.peer && !callers_.contains(asked) && !seeds().contains(asked))
     return;
-  answerers_[asked] = {message.join().member(), answer.expect(), runtime_.now.at};
+  answerers_[asked] = {message.join().member(), answer.expect(),
+                       version_from(message.join().newest_version()), runtime_.now.at};
   if (!attempt_ || !attempt_->awaited.contains(asked)) return;
   // Another one has the address by now, and has promised nothing.
   if (attempt_->quorum.at(asked).value != message.from()) return attempt_.reset();
@@ -238,6 +241,7 @@ void Founder::ask(const Address& to, const pb::Agreement& request) {
 void Founder::send(const Address& to, pb::Founding founding) {
   pb::Envelope message;
   *message.mutable_join()->mutable_member() = self_as_member(runtime_, cluster_);
+  message.mutable_join()->set_newest_version(runtime_.config.newest_version);
   founding.set_expect(runtime_.config.bootstrap_expect);
   *message.mutable_join()->mutable_founding() = std::move(founding);
   if (to != runtime_.config.peer) {

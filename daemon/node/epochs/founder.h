@@ -48,6 +48,7 @@ class Founder final : public Part {
   struct Answerer {
     pb::TopologyMember member;
     uint32_t expect = 0;
+    uint32_t newest_version = 0;
     Instant at;
   };
   struct Attempt {

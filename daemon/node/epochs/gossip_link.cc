@@ -105,6 +105,12 @@ void GossipLink::answer_removed(const pb::Envelope& message) {
   }
 }
 
+void GossipLink::answer_outdated(const pb::Envelope& message) {
+  const Address sender = Address::from_bytes(message.sender());
+  if (message.gossip().has_ping()) tell_epoch(sender);
+  if (message.has_push_pull() || message.has_topology_pull()) keeper_.tell(sender);
+}
+
 void GossipLink::tell_epoch(const Address& to) {
   pb::GossipPacket word;
   word.set_topology_epoch(cluster_.view->epoch());

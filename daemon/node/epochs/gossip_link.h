@@ -41,6 +41,8 @@ class GossipLink final : public membership::GossipEnv {
   // names the epoch and makes the member ask for it; other datagrams are not answered, since they
   // may be answers themselves. REQUIRES: the view is set.
   void answer_removed(const pb::Envelope& message);
+  // Likewise tells a member that was out of the epoch, in frames that only this release can read.
+  void answer_outdated(const pb::Envelope& message);
   void on_stream_lost(const Address& peer, membership::StreamLoss loss);
   void on_time();
   void leave();

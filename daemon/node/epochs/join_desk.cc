@@ -80,6 +80,13 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
   const Address to = address_of(newcomer);
   const NodeId id{newcomer.id()};
   const membership::Topology& topology = cluster_.view->topology();
+  if (version_from(message.join().newest_version()) < cluster_.view->version()) {
+    return refuse(
+        to, newcomer,
+        "it runs an earlier release, and the cluster's upgrade is finalized: install torc " +
+            runtime_.config.version,
+        JoinRefused::FOR_GOOD);
+  }
   // Its directory is a member's: from before that was let in, or with a lost store. Only that
   // member can tell at once whether it still runs.
   const NodeId former{message.join().former_id()};
@@ -284,6 +291,8 @@ void JoinDesk::on_view_changed() {
       return view.topology().find(NodeId{join.id()}) != nullptr;
     });
   }
+  // Some of those that wait may run the previous release. The others ask again.
+  if (std::exchange(version_, view.version()) != view.version()) drop_all({});
   hears_all_at_ = runtime_.now.at + kUnheardMax;
   // Another has got the place. They ask again.
   std::erase_if(heirs_, [this](const auto& heir) { return may_have_just_joined(heir.name()); });

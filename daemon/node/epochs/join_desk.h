@@ -86,6 +86,7 @@ class JoinDesk {
   std::map<NodeId, Instant> asked_at_;     // last, by each of them
   Deadlines::Handle window_timer_ = 0;
   Instant hears_all_at_;
+  uint32_t version_ = 0;  // of the cluster, when the waiting requests were checked
 };
 
 }  // namespace torc::node

@@ -88,6 +88,7 @@ void Joiner::request(const Address& member) {
   pb::Envelope message;
   pb::JoinRequest& join = *message.mutable_join();
   *join.mutable_member() = self_as_member(runtime_, cluster_);
+  join.set_newest_version(runtime_.config.newest_version);
   join.set_replace(runtime_.config.replace);
   join.set_may_replace(runtime_.config.may_replace());
   join.set_cluster_id(cluster_id_);

@@ -243,6 +243,14 @@ SealedTopology flush_databases(const ClusterView& view, const EpochChange::Flush
   return seal(body);
 }
 
+SealedTopology finalize(const ClusterView& view, const EpochChange::Finalization& finalization) {
+  if (finalization.layout_epoch != view.layout_epoch())
+    return std::unexpected("the topology has changed meanwhile; run torc upgrade finalize again");
+  pb::TopologyBody body = view.topology().next_body();
+  body.set_version(finalization.version);
+  return seal(body);
+}
+
 }  // namespace
 
 bool is_force_needless(const ClusterView& view, const ChangeSteps& steps) {
@@ -276,6 +284,7 @@ pb::TopologyBody first_body(const NewCluster& cluster) {
   pb::TopologyBody body;
   body.set_cluster_id(cluster.cluster_id);
   body.set_epoch(1);
+  if (cluster.version > kOldestVersion) body.set_version(cluster.version);
   pb::TopologyParameters& parameters = *body.mutable_parameters();
   parameters.set_replication(cluster.replication);
   parameters.set_partitions(cluster.partitions);
@@ -304,6 +313,7 @@ SealedTopology first_epoch(pb::TopologyBody body) {
 
 SealedTopology next_epoch(const ClusterView& view, const EpochChange& change) {
   if (change.flush) return flush_databases(view, *change.flush);
+  if (change.finalization) return finalize(view, *change.finalization);
   if (change.policy) return set_policy(view, *change.policy);
   if (change.migration) {
     pb::TopologyBody body = view.topology().next_body();

@@ -30,6 +30,7 @@ struct NewCluster {
   uint32_t partitions = 4096;
   std::string policy;
   uint64_t out_after_ms = 0;
+  uint32_t version = kOldestVersion;
 };
 
 using SealedTopology = std::expected<std::shared_ptr<const membership::Topology>, std::string>;

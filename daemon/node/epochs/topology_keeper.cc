@@ -29,6 +29,7 @@ bool changes_only_settings(const ClusterView& before, const Topology& next) {
   // An epoch that an early release has stored does not extend these.
   *body.mutable_ancestors() = next.body().ancestors();
   body.set_last_ancestor(next.body().last_ancestor());
+  body.set_version(next.body().version());
   body.mutable_parameters()->set_out_after_ms(parameters.out_after_ms());
   body.mutable_parameters()->set_hold_until_ms(parameters.hold_until_ms());
   for (pb::TopologyMember& member : *body.mutable_members()) {
@@ -231,6 +232,9 @@ void TopologyKeeper::store_next() {
 void TopologyKeeper::store() {
   storage::WriteMeta write{{{std::string(DurableState::kTopologyName),
                              storing_->topology().record().SerializeAsString()}}};
+  const uint32_t version = cluster_.view != nullptr ? cluster_.view->version() : kOldestVersion;
+  if (storing_->version() > version && runtime_.keeps(Rule::kMarkBeforeUse))
+    write.format = format_of(storing_->version());
   if (cluster_.view == nullptr) {
     write.values.emplace_back(
         DurableState::kIdentityName,
@@ -269,10 +273,11 @@ void TopologyKeeper::tell(const Address& to) {
 void TopologyKeeper::tell_with_addresses(const Address& to) {
   pb::Envelope record;
   *record.mutable_topology() = cluster_.view->topology().record();
+  pb::MemberAddresses& addresses = *record.mutable_addresses();
   for (const pb::TopologyMember& named : cluster_.view->topology().body().members()) {
     std::string peer = cluster_.address_of({named.id()}).to_bytes();
     if (!cluster_.is_live({named.id()}) && peer == named.peer()) continue;
-    pb::MemberAddresses::Member& member = *record.mutable_addresses()->add_members();
+    pb::MemberAddresses::Member& member = *addresses.add_members();
     member.set_id(named.id());
     member.set_peer(std::move(peer));
   }

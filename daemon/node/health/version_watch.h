@@ -1,7 +1,6 @@
 // VersionWatch: compares this daemon's version of torc with the versions of its peers, which their
 // gossip carries. While live members run another version, as in a rolling upgrade, an alarm names
-// them. It has no other effect: within a protocol version, versions can be mixed. Driven by
-// its Node.
+// them. It has no other effect. Driven by its Node.
 #pragma once
 
 #include <string>

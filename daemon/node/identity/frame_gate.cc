@@ -45,6 +45,12 @@ Judgment FrameGate::judge(pb::Envelope& message) {
     return {};
   }
   if (cluster_.view == nullptr) return {.verdict = Judgment::Verdict::kTake};
+  // It would count as alive by what it says, though it may be unable to read a word.
+  if (version_from(message.version()) < cluster_.view->version()) {
+    const pb::TopologyMember* const member = cluster_.named_in_topology(from);
+    if (member != nullptr && membership::is_out(*member) && !message.has_join())
+      return answer_as(kOutdated);
+  }
   if (message.has_join() || cluster_.view->topology().find_removed(from) == nullptr)
     return judge_process(message);
   if (is_request_of_leaver(message)) return {.verdict = judge_disk(message)};

@@ -27,6 +27,7 @@ struct Judgment {
     kHasOwnId,     // another process with this daemon's node id
     kAbsurdClock,  // following it could use up the range of the hybrid clock
     kRemoved,      // it was a member once
+    kOutdated,     // it was out when the upgrade was finalized, and may run the previous release
   };
 
   Verdict verdict = Verdict::kDrop;

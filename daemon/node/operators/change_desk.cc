@@ -6,7 +6,9 @@
 #include <utility>
 
 #include "daemon/node/base/util/text.h"
+#include "daemon/node/epochs/join_desk.h"
 #include "daemon/node/operators/abort_report.h"
+#include "daemon/node/operators/finalization.h"
 #include "daemon/node/operators/plan_review.h"
 
 namespace torc::node {
@@ -160,6 +162,24 @@ void ChangeDesk::on_autopilot(RequestId id, const AutopilotRequest& request) {
     *policy.hold_until_ms += *time_.cluster_ms();
   }
   if (may_commit(id)) propose({.change = {.policy = policy}}, {id, "autopilot"});
+}
+
+void ChangeDesk::on_finalize(RequestId id) {
+  const Proposed proposed{id, "finalize"};
+  if (cluster_.view->version() == runtime_.config.newest_version)
+    return runtime_.env.answer(id, TextReply{decided_json(proposed, cluster_.view->epoch())});
+  // The marks cannot be taken back, so none is made for a proposal that cannot be.
+  if (!membership::may_vote(*cluster_.named_in_topology(cluster_.self)))
+    return fail(id, ErrorReply::kUnavailable, "this daemon has no vote; ask another member");
+  if (cluster_.is_forked) return fail(id, ErrorReply::kError, kForkedWords);
+  if (may_commit(id)) commits_.start(finalize(proposed));
+}
+
+Task<> ChangeDesk::finalize(Proposed proposed) {
+  ++checking_;
+  const auto change = co_await mark_all_stores(runtime_, cluster_, status_, proposed.client);
+  --checking_;
+  if (change) propose({.change = *change}, std::move(proposed));
 }
 
 void ChangeDesk::propose(Proposal proposal, Proposed proposed) {

@@ -46,6 +46,7 @@ class ChangeDesk {
   void on_abort(RequestId id);
   void on_migration(RequestId id, const MigrationRequest& request);
   void on_autopilot(RequestId id, const AutopilotRequest& request);
+  void on_finalize(RequestId id);
   void on_question(const pb::Envelope& message);
   void on_answer(const pb::Envelope& message);
   void on_outcome(const ProposalOutcome& outcome);
@@ -71,6 +72,7 @@ class ChangeDesk {
   bool may_commit(RequestId id);
   Task<> plan(RequestId id, ChangeSteps steps);
   Task<> commit(RequestId id, std::string plan_id);
+  Task<> finalize(Proposed proposed);
   // Here, or at the member that has made it.
   Task<std::expected<pb::Plan, ErrorReply>> find_plan(std::string plan_id);
   void propose(Proposal proposal, Proposed proposed);
@@ -86,7 +88,7 @@ class ChangeDesk {
   std::map<uint64_t, Search> searches_;    // by operation
   std::map<uint64_t, Proposed> proposed_;  // likewise
   uint64_t last_operation_ = 0;
-  size_t checking_ = 0;  // commits that ask the members for their clocks
+  size_t checking_ = 0;  // changes that ask the members first
   TaskGroup plans_{runtime_};
   TaskGroup commits_{runtime_};  // until they are proposed
 };

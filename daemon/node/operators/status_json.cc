@@ -7,7 +7,6 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/messages/frame.h"
 #include "daemon/node/base/util/text.h"
 #include "daemon/node/epochs/autopilot.h"
 #include "daemon/node/health/availability.h"
@@ -184,6 +183,10 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
          heard != nullptr ? ordered_json(seconds_since(runtime, heard->since)) : ordered_json()},
         {"version", heard != nullptr && !heard->version.empty() ? ordered_json(heard->version)
                                                                 : ordered_json()},
+        {"feature_level",
+         answered ? ordered_json(version_from(reply->second.newest_version())) : ordered_json()},
+        // For a version that is not finalized yet, so that it cannot go back.
+        {"is_marked", answered && reply->second.marked_version() > view.version()},
         {"rtt_ms", round_trip_ms(cluster, id)},
         {"local_health", local_health(cluster, id)},
         {"epoch", answered ? reply->second.epoch() : 0},
@@ -235,6 +238,9 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
   // The members no longer answer the gossip of a dismissed daemon, so it cannot tell who is down.
   if (cluster.dismissal == nullptr)
     add_cluster_conditions(conditions, view, service, runs, replies);
+  // It is no alarm of a member, since the previous release would take an unknown one for a warning.
+  if (view.version() < runtime.config.newest_version)
+    conditions.add_of_cluster(Condition::kUpgradeOpen, {}, "the upgrade is not finalized");
   for (const pb::TopologyMember& member : body.members()) {
     const auto reply = replies.find({member.id()});
     if (reply != replies.end()) conditions.add_reply(member.name(), reply->second);
@@ -268,7 +274,7 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
       {"cluster_id", hex(body.cluster_id())},
       {"epoch", view.epoch()},
       {"digest", hex(view.digest())},
-      {"feature_level", kProtocolVersion},
+      {"feature_level", view.version()},
       {"policy", body.parameters().policy()},
       {"partitions", body.parameters().partitions()},
       {"replication", body.parameters().replication()},

@@ -63,17 +63,18 @@ void Replica::on_batch(const pb::Envelope& message, Permit permit) {
   serve(asker, batch.entries(), cookie);
 }
 
-void Replica::parse(std::string_view entries) {
+void Replica::parse(NodeId from, std::string_view entries) {
   entries_.clear();
   for (storage::FixedReader reader(entries); !reader.rest().empty();) {
     Entry entry{.head = reader.take<RequestHead>(), .key = {}};
     const RequestHead& head = entry.head;
     entry.key = reader.take(head.key_bytes);
     if (carries_record(head.verb)) entry.record = reader.take(head.record_bytes);
-    if (!reader.is_sound() || entries_.size() == kBatchEntriesMax || head.verb > Verb::kRepair ||
-        head.wanted > storage::Wanted::kWhole || entry.key.size() > kStoredKeyBytesMax) {
+    if (!reader.is_sound() || entries_.size() == kBatchEntriesMax ||
+        std::to_underlying(head.verb) >= kVerbs || head.wanted > storage::Wanted::kWhole ||
+        entry.key.size() > kStoredKeyBytesMax) {
       ++runtime_.metrics.replica_refusals;
-      return;
+      return runtime_.note_unknown(from, "an entry of a batch");
     }
     entry.id = id_of(entry.key);
     if (head.verb != Verb::kRead || head.time != 0) promises_.prefetch(entry.id);
@@ -85,7 +86,7 @@ void Replica::serve(const Asker& asker, std::string_view entries, uint64_t cooki
   Stores& stores = *storing_.find(cookie);
   storage::MergeRecords merges;
   Answers answers;
-  parse(entries);
+  parse(asker.id, entries);
   reader_.expect(entries_.size());
   for (const Entry& entry : entries_) {
     const RequestHead& head = entry.head;
@@ -98,7 +99,7 @@ void Replica::serve(const Asker& asker, std::string_view entries, uint64_t cooki
     } else if (head.verb == Verb::kIsReplaced) {
       answers.add(head.round,
                   notices_.newest(entry.id) > head.time ? ReplyHead::kOk : ReplyHead::kRefused);
-    } else if (head.verb >= Verb::kRelease) {
+    } else if (head.verb != Verb::kRead && head.verb != Verb::kAsk) {
       if (head.verb == Verb::kNotice) notices_.add(entry.id, head.time);
       if (head.verb == Verb::kCheck) {
         const ReplyHead::Status status = check(asker, entry);
@@ -278,6 +279,7 @@ void Replica::store(const Entry& entry, Stores& stores, storage::MergeRecords& m
   if (!record || entry.record.empty() || entry.record.size() > kRecordBytesMax ||
       !runtime_.observe(storage::newest_hlc(*record))) {
     ++runtime_.metrics.replica_refusals;
+    if (!record) runtime_.note_unknown(stores.asker.id, "a record");
     return answers.add(head.round, ReplyHead::kFailed);
   }
   const bool is_weak = head.verb == Verb::kWeak;

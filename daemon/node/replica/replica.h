@@ -107,7 +107,7 @@ class Replica final : public Part {
   }
   void serve(const Asker& asker, std::string_view entries, uint64_t cookie);
   // Up to the first one that is malformed.
-  void parse(std::string_view entries);
+  void parse(NodeId from, std::string_view entries);
   // Answers at once unless the entry goes on to storage, or waits.
   void read(const Asker& asker, const Entry& entry, Answers& answers);
   void ask(const Asker& asker, const Entry& entry, uint32_t partition, Answers& answers);

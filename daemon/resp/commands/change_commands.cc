@@ -36,6 +36,10 @@ void abort_change(const Arguments&, Connection&, Action& action) {
   request_document(node::AbortRequest{}, action);
 }
 
+void finalize(const Arguments&, Connection&, Action& action) {
+  request_document(node::FinalizeRequest{}, action);
+}
+
 void accept_loss(const Arguments& arguments, Connection&, Action& action) {
   request_document(node::AcceptLossRequest{std::string(arguments[1])}, action);
 }

@@ -139,6 +139,7 @@ TORC_HANDLER(accept_loss);
 TORC_HANDLER(tag);
 TORC_HANDLER(migration);
 TORC_HANDLER(autopilot);
+TORC_HANDLER(finalize);
 TORC_HANDLER(repair);
 TORC_HANDLER(backup);
 #undef TORC_HANDLER

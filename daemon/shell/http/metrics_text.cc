@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/node/base/interface/versions.h"
 #include "daemon/node/base/messages/frame.h"
 #include "daemon/resp/commands.h"
 #include "daemon/resp/wire.h"
@@ -23,8 +24,8 @@ void add_node(const MetricsSnapshot& snapshot, MetricFamilies& families) {
                  "1 when this daemon can coordinate requests for most partitions, as in /readyz.",
                  node.is_useful());
   families.gauge("torc_epoch", "Epoch of the topology this daemon acts on.", node.epoch);
-  families.gauge("torc_feature_level", "Version of the peer protocol that this daemon speaks.",
-                 node::kProtocolVersion);
+  families.gauge("torc_feature_level", "Version of the peer protocol that the cluster speaks.",
+                 node::version_from(node.version));
   families.gauge("torc_members_alive", "Members that answer, as this daemon sees it.",
                  node.members_alive);
   families.gauge("torc_members_suspect", "Members under suspicion.", node.members_suspect);
@@ -99,6 +100,8 @@ void add_node(const MetricsSnapshot& snapshot, MetricFamilies& families) {
   families.counter("torc_replica_reads_total", "Reads done as a replica.", node.replica_reads);
   families.counter("torc_absurd_clocks_total", "Messages ignored: their clock is implausible.",
                    node.absurd_clocks);
+  families.counter("torc_unknown_inputs_total", "Input of peers that this release cannot read.",
+                   node.unknown_inputs);
   families.counter("torc_replica_refusals_total", "Malformed requests of peers.",
                    node.replica_refusals);
 }

@@ -193,8 +193,8 @@ std::string PeerTransport::refusal(node::FrameError error) const {
       return "this port is for other torc daemons; clients connect to " +
              limits_.clients.to_string();
     case node::FrameError::kVersion:
-      return "this daemon speaks version " + std::to_string(node::kProtocolVersion) +
-             std::string(kVersionRefusalEnd);
+      return "this daemon speaks versions " + std::to_string(node::kOldestVersion) + " and " +
+             std::to_string(node::kNewestVersion) + std::string(kVersionRefusalEnd);
     case node::FrameError::kCluster:
       return "this daemon belongs to another cluster";
     default:
@@ -241,9 +241,9 @@ void PeerTransport::warn_of_version(const Address& other) {
   if (uv_now(loop_) < version_warning_at_ms_) return;
   version_warning_at_ms_ = uv_now(loop_) + kVersionWarningEveryMs;
   spdlog::warn(
-      "the daemon at {} is ignored: it does not speak version {} of the peer protocol. Stop all "
-      "daemons, install the same release on each, and start them",
-      other.to_string(), node::kProtocolVersion);
+      "the daemon at {} is ignored: it does not speak the cluster's version of the peer protocol. "
+      "Install the same release on both; docs/OPERATIONS.md tells whether all daemons must stop",
+      other.to_string());
 }
 
 bool PeerTransport::may_warn() {

@@ -337,7 +337,7 @@ TEST_CASE("rocks engine: the directory says its format, and another one is refus
   const fs::path format = fs::path(temp.data()) / "FORMAT";
   std::string line;
   std::getline(std::ifstream(format), line);
-  CHECK(line == "torc data format " + std::to_string(kFormat));
+  CHECK(line == "torc data format " + std::to_string(kPreviousFormat));
 
   REQUIRE(write_format(temp.data(), kFormat + 1).ok());
   CHECK(open_code(temp.data()) == StatusCode::kUnsupported);
@@ -346,11 +346,22 @@ TEST_CASE("rocks engine: the directory says its format, and another one is refus
     std::ofstream(format, std::ios::trunc) << damaged;
     CHECK(open_code(temp.data()) == StatusCode::kCorruption);
   }
-  for (uint32_t earlier = kFormatReadableMin; earlier < kFormat; ++earlier) {
+  for (uint32_t earlier = kFormatReadableMin; earlier < kPreviousFormat; ++earlier) {
     REQUIRE(write_format(temp.data(), earlier).ok());
     CHECK(open_code(temp.data()) == StatusCode::kOk);
-    CHECK(read_format(temp.data()).value() == kFormat);
+    CHECK(read_format(temp.data()).value() == kPreviousFormat);
   }
+}
+
+TEST_CASE("rocks engine: a store keeps the previous format until it is raised, and then the new") {
+  const TempDir temp;
+  for (const uint32_t format : {kPreviousFormat, kFormat}) {
+    const auto engine = RocksEngine::open(temp.data());
+    REQUIRE(engine);
+    CHECK((*engine)->format() == format);
+    if (format < kFormat) REQUIRE((*engine)->raise_format(kFormat).ok());
+  }
+  CHECK(read_format(temp.data()).value() == kFormat);
 }
 
 TEST_CASE("rocks engine: a store that lost a part of itself is not taken for a new one") {

@@ -182,14 +182,14 @@ TEST_CASE("format migration: survives kill -9 after each of its changes") {
     const uint32_t format = read_format(dir.data()).value().value();
     formats.insert(format);
     if (format == 1) check_is_old(dir.data(), sample.old_entries);
-    if (format != kFormat)
+    if (format != kPreviousFormat)
       CHECK(RocksEngine::open(dir.data()).error().code() == StatusCode::kUnsupported);
-    CHECK(needs_migration(dir.data()) == (format != kFormat));
+    CHECK(needs_migration(dir.data()) == (format != kPreviousFormat));
 
     REQUIRE(migrate(dir.data()).ok());
     check_is_new(dir.data(), sample);
   }
-  CHECK(formats == std::set<uint32_t>{1, kFormatInMigration, kFormat});
+  CHECK(formats == std::set<uint32_t>{1, kFormatInMigration, kPreviousFormat});
 }
 
 TEST_CASE("format migration: a refusal leaves the old store as it is") {

@@ -44,6 +44,7 @@ enum class Condition : uint8_t {
   kWrongCluster,
   kNotAMember,
   kVersionsDiffer,
+  kUpgradeOpen,
   kVersionUnfit,
   kClockOff,
   kTimeUnknown,

@@ -8,6 +8,7 @@
 
 #include "daemon/node/base/interface/request.h"
 #include "daemon/node/base/interface/rules.h"
+#include "daemon/node/base/interface/versions.h"
 #include "membership/address.h"
 #include "membership/gossip.h"
 #include "storage/tree/pages.h"
@@ -94,6 +95,8 @@ struct NodeConfig {
   RepairConfig repair;
 
   RuleSet rules;  // for the simulator only
+  // The simulator lowers it, to have a daemon stand in for one of the previous release.
+  uint32_t newest_version = kNewestVersion;
 
   membership::GossipConfig gossip;
   size_t operations_max = 100'000;  // client requests running at once; more are refused

@@ -29,6 +29,7 @@ struct NodeMetrics {
   bool has_its_data = false;  // a full member, with a sound disk, and no data moves to it
   uint64_t epoch = 0;
   uint64_t digest = 0;
+  uint32_t version = 0;            // of the cluster; 0 until this daemon is a member
   uint64_t partitions_moving = 0;  // whose data has yet to reach its new owners
   uint64_t copied_bytes = 0;       // stored here as the data of partitions that moved
   uint64_t served_bytes = 0;       // sent to members that copied from here
@@ -46,6 +47,7 @@ struct NodeMetrics {
   uint64_t replica_merges = 0;
   uint64_t replica_reads = 0;
   uint64_t replica_refusals = 0;  // malformed requests of peers
+  uint64_t unknown_inputs = 0;    // of peers, which this release cannot read
   uint64_t absurd_clocks = 0;     // messages ignored: implausible clock
   uint64_t operations_running = 0;
   uint64_t blocked_clients = 0;

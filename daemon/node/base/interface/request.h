@@ -440,6 +440,8 @@ struct CommitRequest {
   std::string plan;  // its id
 };
 struct AbortRequest {};
+// Ends an upgrade: the cluster goes on in the newest version, and no member can go back.
+struct FinalizeRequest {};
 // TORC.TAG
 struct TagRequest {
   std::string member;   // its name
@@ -491,7 +493,7 @@ using Request =
                  AutopilotRequest, HotKeysRequest, TransactionRequest, ScriptRequest, FlushRequest,
                  NotificationsRequest, PublishRequest, SubscribeRequest, TrackRequest,
                  TopicsRequest, ClientsRequest, TagRequest, BlockingRequest, UnblockRequest,
-                 SentinelRequest, DurabilityRequest>;
+                 SentinelRequest, DurabilityRequest, FinalizeRequest>;
 
 template <typename... Kinds>
 bool is_one_of(const Request& request) {

@@ -69,11 +69,15 @@ enum class Rule : uint8_t {
   kPagesFirst,        // pages are on a majority before the root that names them is stored
   kCheckpointAgreed,  // a checkpoint begins only from a root that a majority holds
   kFenceGeneration,   // pages are swept only once no root that names them can win any more
+  // Of upgrades (epochs/README.md):
+  kHoldBackNew,    // until it is finalized, the previous release can read all frames and stores
+  kMarkAllFirst,   // the new version is proposed only when all members have marked their stores
+  kMarkBeforeUse,  // any other daemon marks its store before it acts in the new version
   // Of flushes (epochs/README.md):
   kFlushIsHeld,        // a flush is answered once a majority of each partition's owners has it
   kUnknownAfterFlush,  // a retry behind a flush does not run again
 };
-constexpr uint8_t kRules = 59;
+constexpr uint8_t kRules = 62;
 
 class RuleSet {
  public:

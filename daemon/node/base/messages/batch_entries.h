@@ -29,22 +29,25 @@ constexpr size_t kStoredKeyBytesMax = kKeyBytesMax + storage::kPlacedKeyBytes;
 // Names one round on one key, so that late replies count for no other.
 using RoundId = uint64_t;
 
+// The numbers and layouts in this file are protocol: tests/daemon/golden/ pins them.
 enum class Verb : uint8_t {
-  kRead,
-  kAsk,         // for a promise, and what is stored
-  kRenew,       // all locks of a ballot, so it has no key; not answered
-  kRelease,     // one lock; not answered
-  kNotice,      // releases: the intent of this ballot has committed; not answered
-  kCheck,       // releases, and is refused if a store would be
-  kIsReplaced,  // is refused unless there was a notice of a later intent
-  kStore,       // obeys the promise
-  kIntend,      // the same, and keeps the lock for another lease
-  kRewrite,     // obeys the promise, and changes nothing, so it may use the disk's reserve
-  kWeak,        // passes any promise: the last writer wins
-  kRepair,      // passes any promise: a majority holds the record
+  kRead = 0,
+  kAsk = 1,         // for a promise, and what is stored
+  kRenew = 2,       // all locks of a ballot, so it has no key; not answered
+  kRelease = 3,     // one lock; not answered
+  kNotice = 4,      // releases: the intent of this ballot has committed; not answered
+  kCheck = 5,       // releases, and is refused if a store would be
+  kIsReplaced = 6,  // is refused unless there was a notice of a later intent
+  kStore = 7,       // obeys the promise
+  kIntend = 8,      // the same, and keeps the lock for another lease
+  kRewrite = 9,     // obeys the promise, and changes nothing, so it may use the disk's reserve
+  kWeak = 10,       // passes any promise: the last writer wins
+  kRepair = 11,     // passes any promise: a majority holds the record
 };
+constexpr uint8_t kVerbs = 12;
 constexpr bool carries_record(Verb verb) {
-  return verb >= Verb::kStore;
+  using enum Verb;
+  return verb == kStore || verb == kIntend || verb == kRewrite || verb == kWeak || verb == kRepair;
 }
 
 // What the coordinator tells an owner beside the verb.
@@ -78,9 +81,7 @@ struct RequestHead {
   uint16_t lease_ms = 0;      // for so long the promise is a lock
   Verb verb = Verb::kRead;
   storage::Wanted wanted = storage::Wanted::kWhole;  // kIfTyped: a blind write asks
-  uint8_t may_retry : 1 = 0;  // kAsk: should its store be refused, it needs the log of the key
-  // Only with a record. A daemon of protocol 11 reads this byte only in an ask.
-  Admitted admitted : 7 = Remark::kNone;
+  Remark remark = Remark::kNone;
   // kAsk: its lock stops reads, too; kRead: such a hold stops it; kRenew: its command runs long.
   uint8_t holds = 0;
   uint8_t gives_way = 0;  // kAsk: it waits for no lock
@@ -92,14 +93,15 @@ struct RequestHead {
 // The record, or its head, follows.
 struct ReplyHead {
   enum Status : uint8_t {
-    kOk,
-    kRefused,   // by a promise, the floor, the fence or the time; the reply's clock is above these
-    kMustRead,  // the key is not for a blind or weak write. An ask has its promise all the same
-    kHeld,      // an ask that gives way would have to wait; a read has met a hold that has lapsed
-    kLater,     // nothing was done: the epochs differ, the disk is in doubt, or a queue is full
-    kDiskFull,
-    kWaits,   // an ask, for the lock of a command that runs long; its answer follows
-    kFailed,  // storage has, or the entry is invalid
+    kOk = 0,
+    kRefused =
+        1,  // by a promise, the floor, the fence or the time; the reply's clock is above these
+    kMustRead = 2,  // the key is not for a blind or weak write. An ask has its promise all the same
+    kHeld = 3,   // an ask that gives way would have to wait; a read has met a hold that has lapsed
+    kLater = 4,  // nothing was done: the epochs differ, the disk is in doubt, or a queue is full
+    kDiskFull = 5,
+    kWaits = 6,   // an ask, for the lock of a command that runs long; its answer follows
+    kFailed = 7,  // storage has, or the entry is invalid
   };
   RoundId round = 0;
   uint32_t record_bytes = 0;  // of the whole record; 0: absent

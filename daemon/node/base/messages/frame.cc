@@ -46,8 +46,9 @@ struct Header {
 FrameError inspect(std::string_view bytes, uint64_t own_cluster, Header& header, size_t& needed) {
   const size_t magic_bytes = std::min(bytes.size(), kMagic.size());
   if (bytes.substr(0, magic_bytes) != kMagic.substr(0, magic_bytes)) return FrameError::kNotTorc;
-  if (bytes.size() >= kLengthAt && load<uint32_t>(bytes.data() + kVersionAt) != kProtocolVersion) {
-    return FrameError::kVersion;
+  if (bytes.size() >= kLengthAt) {
+    const auto version = load<uint32_t>(bytes.data() + kVersionAt);
+    if (version < kOldestVersion || version > kNewestVersion) return FrameError::kVersion;
   }
   needed = kFrameHeaderBytes;
   if (bytes.size() < kFrameHeaderBytes) return FrameError::kNone;
@@ -145,8 +146,9 @@ bool FrameWriter::append(const pb::Envelope& message, uint64_t cluster_id) {
   using google::protobuf::io::CodedOutputStream;
   const size_t message_bytes = message.ByteSizeLong();
   if (message_bytes > kMessageBytesMax) return false;
-  if (frame_begin_ != out_.npos &&
-      (cluster_id != cluster_id_ || out_.size() - frame_begin_ >= kFrameBytesTarget)) {
+  const uint32_t version = version_from(message.version());
+  if (frame_begin_ != out_.npos && (cluster_id != cluster_id_ || version != version_ ||
+                                    out_.size() - frame_begin_ >= kFrameBytesTarget)) {
     finish();
   }
   size_t end = out_.size();
@@ -156,6 +158,7 @@ bool FrameWriter::append(const pb::Envelope& message, uint64_t cluster_id) {
   if (opens) {
     frame_begin_ = end;
     cluster_id_ = cluster_id;
+    version_ = version;
     end += kFrameHeaderBytes;  // filled in by finish()
   }
   out_.resize_and_overwrite(grown, [&](char* bytes, size_t size) {
@@ -173,7 +176,7 @@ void FrameWriter::finish() {
   const char* payload = header + kFrameHeaderBytes;
   const size_t payload_bytes = out_.size() - frame_begin_ - kFrameHeaderBytes;
   std::copy(kMagic.begin(), kMagic.end(), header);
-  store(header + kVersionAt, kProtocolVersion);
+  store(header + kVersionAt, version_);
   store(header + kLengthAt, static_cast<uint32_t>(payload_bytes));
   store(header + kClusterAt, cluster_id_);
   store(header + kChecksumAt, uint64_t{XXH3_64bits(payload, payload_bytes)});

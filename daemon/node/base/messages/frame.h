@@ -10,14 +10,11 @@
 #include <string>
 #include <string_view>
 
+#include "daemon/node/base/interface/versions.h"
 #include "daemon/node/base/proto/peer.pb.h"
 
 namespace torc::node {
 
-// Daemons talk only to those of the same number. It rises with every change that a daemon of the
-// last release would misread: a new message, kind of record or step. Releases up to 9ff24ce6
-// send 1.
-constexpr uint32_t kProtocolVersion = 11;
 constexpr size_t kFrameHeaderBytes = 28;
 // Enough for the largest record and key.
 constexpr size_t kFrameBytesMax = 33 * 1024 * 1024;
@@ -31,7 +28,7 @@ constexpr size_t kFrameBytesTarget = 256 * 1024;
 enum class FrameError {
   kNone,
   kNotTorc,  // no magic
-  kVersion,  // another kProtocolVersion
+  kVersion,  // one that this release does not speak
   kCluster,  // another cluster
   kTooLong,  // longer than its cap
   kChecksum,
@@ -39,7 +36,7 @@ enum class FrameError {
 };
 const char* to_string(FrameError error);
 
-// Appends messages to a byte string, several per frame.
+// Appends messages to a byte string, several per frame. A frame has the version of its messages.
 class FrameWriter {
  public:
   explicit FrameWriter(std::string& out) : out_(out) {}
@@ -53,6 +50,7 @@ class FrameWriter {
   std::string& out_;
   size_t frame_begin_ = std::string::npos;  // npos: no frame is open
   uint64_t cluster_id_ = 0;                 // of the open frame
+  uint32_t version_ = 0;                    // of the open frame
 };
 
 // Accepts frames of its own cluster, or of any cluster while it has none; in frames of cluster 0

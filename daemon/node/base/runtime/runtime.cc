@@ -36,6 +36,8 @@ bool Runtime::send(const Address& to, Channel channel, pb::Envelope& message, Pe
   message.set_from(cluster_.self.value);
   message.set_sender(config.peer.to_bytes());
   message.set_hlc(clock());
+  const uint32_t version = version_for(message);
+  message.set_version(version > kOldestVersion ? version : 0);
   message.set_majority_floor(time_.majority_floor.at(monotonic_ms()));
   message.set_disk_mark(disk_.is_doubtful ? 0 : disk_mark.stored);
   message.set_disk_start(disk_mark.start);
@@ -46,6 +48,21 @@ bool Runtime::send(const Address& to, Channel channel, pb::Envelope& message, Pe
     return true;
   }
   return env.send(to, channel == Channel::kStream ? stream_for(bytes) : channel, message);
+}
+
+uint32_t Runtime::version_for(const pb::Envelope& message) const {
+  // A daemon that is refused, or was removed, may be of the previous release, and has to hear why.
+  const bool is_for_outsider = message.has_join_refused() || message.has_addresses();
+  if (cluster_.view == nullptr || is_for_outsider) return kOldestVersion;
+  return keeps(Rule::kHoldBackNew) ? cluster_.view->version() : config.newest_version;
+}
+
+void Runtime::note_unknown(NodeId from, std::string_view what) {
+  ++metrics.unknown_inputs;
+  if (now.at < next_unknown_warning_) return;
+  next_unknown_warning_ = now.at + std::chrono::minutes(1);
+  env.log(LogLevel::kError, cluster_.name_of(from) + " has sent " + std::string(what) +
+                                " that this release cannot read; torc upgrade shows the releases");
 }
 
 Channel Runtime::stream_for(size_t payload_bytes) const {

@@ -91,13 +91,15 @@ class Runtime {
 
   // ---- Messages
 
-  // Fills in `from`, `sender` and `hlc`, and sends; false as in Env::send. For kStream it takes
-  // the stream that fits the message's payload. A large one becomes a parcel, and keeps `permit`
-  // until it is pulled.
+  // Fills in `from`, `sender`, `hlc` and `version`, and sends; false as in Env::send. For kStream
+  // it takes the stream that fits the message's payload. A large one becomes a parcel, and keeps
+  // `permit` until it is pulled.
   bool send(const Address& to, Channel channel, pb::Envelope& message, Permit permit = {});
   // The same to a member, which may be this daemon: then the message is moved to `own_messages`.
   void send_to(NodeId member, const Address& to, Channel channel, pb::Envelope& message,
                Permit permit = {});
+  // Counts and logs input of a peer that this release cannot read. No release should send any.
+  void note_unknown(NodeId from, std::string_view what);
   std::vector<pb::Envelope> own_messages{};  // for the Node
   Channel stream_for(size_t payload_bytes) const;
   Parcels parcels{*this};
@@ -165,6 +167,7 @@ class Runtime {
     SlotTable<Stored, 24, kCookieBits> waiting{};
   };
 
+  uint32_t version_for(const pb::Envelope& message) const;
   uint64_t tag_of(Part& part);
   void submit_or_hold(storage::StorageRequest request);
 
@@ -172,6 +175,7 @@ class Runtime {
   const TimeState& time_;
   const DiskState& disk_;
   Instant next_client_warning_{};
+  Instant next_unknown_warning_{};
   std::vector<Part*> askers_{};  // parts that use storage, by first request
   Callbacks callbacks_{};
   bool holds_writes_ = false;

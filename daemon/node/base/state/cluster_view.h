@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "daemon/node/base/interface/versions.h"
 #include "daemon/node/base/proto/transition.pb.h"
 #include "daemon/node/base/state/owners.h"
 #include "daemon/node/base/state/partition_set.h"
@@ -79,6 +80,8 @@ class ClusterView {
   }
   // notify-keyspace-events, as in values/key_events.h.
   uint32_t event_classes() const { return topology_->body().event_classes(); }
+  // The cluster's version. What a version has added may be used once this has reached it.
+  uint32_t version() const { return version_from(topology_->body().version()); }
   // The last epoch that was no flush.
   uint64_t layout_epoch() const { return epoch() - topology_->body().flush_epochs(); }
 

@@ -138,7 +138,7 @@ TEST_CASE("peer transport: whoever does not speak the protocol is told so, close
   damaged.back() = static_cast<char>(damaged.back() ^ 1);
 
   std::string newer = frame_of(message(1), kCluster);
-  newer[4] = static_cast<char>(node::kProtocolVersion + 1);
+  newer[4] = static_cast<char>(node::kNewestVersion + 1);
 
   struct Row {
     std::string bytes;

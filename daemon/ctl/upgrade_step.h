@@ -1,0 +1,30 @@
+// Where a rolling upgrade stands, and what the operator does next. It goes by the status of any
+// daemon, also one of the previous release, which tells less. Pure.
+#pragma once
+
+#include <nlohmann/json.hpp>
+#include <string>
+#include <vector>
+
+namespace torc::ctl {
+
+struct UpgradeStep {
+  enum class Kind { kWait, kUpgrade, kFinalize, kDone };
+
+  Kind kind = Kind::kDone;
+  std::string release{};                // that all members are to run
+  std::vector<std::string> outdated{};  // the members that run another one, in the order to upgrade
+  // Why no member should be restarted now; empty: any one may be.
+  std::string obstacle{};
+  // Some keys have no copy to spare however long one waits, so each restart stops them.
+  bool lacks_spare_copies = false;
+  bool is_finalized = false;
+  bool can_go_back = false;  // no member has marked its store
+
+  std::string to_string() const;
+};
+
+// `own_release` is the version of this tool.
+UpgradeStep next_upgrade_step(const nlohmann::json& status, const std::string& own_release);
+
+}  // namespace torc::ctl
