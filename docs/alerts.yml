@@ -80,7 +80,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Members have run different versions for hours
-          action: "`torc members` shows the versions. Upgrade the older ones."
+          action: "`torc upgrade` shows the releases, and names the next step."
       - alert: TorcDiskFillsUp
         expr: torc_disk_free_bytes / torc_disk_size_bytes < 0.15
         for: 5m

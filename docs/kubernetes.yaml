@@ -32,8 +32,10 @@ spec:
   replicas: 3
   # One after the other, the first pod would wait for the others for ever.
   podManagementPolicy: Parallel
-  # With Parallel, a RollingUpdate can stop a pod while another is unready. An eviction keeps to the budget: see KUBERNETES.md.
-  updateStrategy: {type: OnDelete}
+  # Begin an update only while all pods are ready: see KUBERNETES.md.
+  updateStrategy: {type: RollingUpdate}
+  # A pod that has restarted gets the writes that it has missed, before the next one stops.
+  minReadySeconds: 30
   selector:
     matchLabels: {app: torc}
   template:

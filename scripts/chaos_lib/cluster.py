@@ -85,8 +85,9 @@ class Cluster:
         statuses = [self.status(daemon) for daemon in self.members()]
         return all(each and each["to_compare"] == 0 and each["hints"]["count"] == 0 for each in statuses)
 
-    def tool(self, *arguments, at=None):
-        """Starts the tool `torc` at one daemon, or at all that are up; the caller waits for it."""
+    def tool(self, *arguments, at=None, programs=None):
+        """Starts the tool `torc` at one daemon, or at all that are up; the caller waits for it. `programs` is the folder of
+        another build."""
         addresses = ",".join("{}:{}".format(*each.address) for each in ([at] if at else self.up()))
-        return subprocess.Popen([self._setup.programs / "torc", "-c", addresses, *arguments], text=True,
+        return subprocess.Popen([(programs or self._setup.programs) / "torc", "-c", addresses, *arguments], text=True,
                                 stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)

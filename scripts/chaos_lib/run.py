@@ -58,6 +58,7 @@ class Run:
         self.stale_copies = None
         self.workloads = None
         self.workload_figures = {}
+        self.workload_failures = []
         self.began = 0.0       # monotonic; `ended` and all other times count from here
         self.ended = 0.0       # of the load
         self._folder = folder
@@ -106,7 +107,7 @@ class Run:
         self.ended = self.now()
         operations = self._end_load()
         starts = [each for daemon in self.cluster.daemons.values() for each in daemon.starts]
-        violations, self.workload_figures = self.workloads.finish(starts)
+        violations, self.workload_figures, self.workload_failures = self.workloads.finish(starts)
         self.problems += violations
         self.observer.stop()
         self.stale_copies = stale_copies(self.cluster, self.options.keys)

@@ -31,13 +31,11 @@ class UpgradeFailed(Exception):
 
 
 class Upgrade:
-    def __init__(self, cluster: Cluster, old: Path, new: Path, abilities: Abilities, shares_protocol: bool,
-                 seed: int) -> None:
+    def __init__(self, cluster: Cluster, old: Path, new: Path, abilities: Abilities, seed: int) -> None:
         """`old` and `new` are folders of programs. The cluster has no daemons yet."""
         self._cluster = cluster
         self._old, self._new = old, new
         self._abilities = abilities
-        self._shares_protocol = shares_protocol
         self._stored = StoredKeys(abilities)
         self._loads = loads(abilities)
         self._draw = random.Random(seed)
@@ -61,7 +59,7 @@ class Upgrade:
             for commands in (self._stored.deletions, self._stored.second_writes, self._stored.expiries):
                 self._write(commands())
             if not kills:
-                self._start_beside_old(first, ids)
+                self._start_beside_old(first)
             self._await_steps()
             self._say("the others end under load")
             self._end(self._cluster.up(), kills)
@@ -109,13 +107,9 @@ class Upgrade:
             raise UpgradeFailed("the cluster or a member has another id: a store was given up")
         self._targets = self._daemons
 
-    def _start_beside_old(self, daemon: Daemon, ids: set[str]) -> None:
-        """With their protocol it serves with them, else it is kept out."""
+    def _start_beside_old(self, daemon: Daemon) -> None:
+        """It must be kept out, since it does not speak their protocol."""
         self._say(f"{daemon.name} starts with this build beside the old daemons")
-        if self._shares_protocol:
-            self._start([daemon], ids)
-            self._write(self._stored.renewals())
-            return
         daemon.programs = self._new
         daemon.start()
         # The first release calls no member that has left, so only its own daemons meet the other version.

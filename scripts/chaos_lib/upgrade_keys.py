@@ -118,12 +118,6 @@ class StoredKeys:
                 else:
                     yield ("PEXPIREAT", key, str(FAR_MS + i)) if is_far else ("PEXPIRE", key, "100")
 
-    def renewals(self) -> Iterator[Command]:
-        """Of the keys that were deleted and not written again, a half."""
-        for i in range(2, KEYS, 10):
-            for value in _values(self._abilities, 3, i):
-                yield self._write(value)
-
     def __len__(self) -> int:
         return sum(read[0] == "PEXPIRETIME" for read in self._expected) + len(self._siblings)
 

@@ -1,4 +1,4 @@
-"""Workloads: the process that runs the lock, the limiter, the transfers, the medley, several keys and the carts beside the load, and checks them."""
+"""Workloads: the process that runs the lock, the limiter, the transfers, the medley, several keys, the carts and a queue beside the load, and checks them."""
 
 import multiprocessing
 import os
@@ -11,7 +11,7 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import NamedTuple
 
-from . import carts, helper, large_collections, limiter, medley, script_lock, several_keys, transfers
+from . import carts, helper, job_queue, large_collections, limiter, medley, script_lock, several_keys, transfers
 from .history import OK
 from .workload import Call, Session, Targets, Violation, Workload
 
@@ -20,6 +20,7 @@ IDLE = "idle"
 PROMISES = script_lock.PROMISES | limiter.PROMISES | transfers.PROMISES | medley.PROMISES | several_keys.PROMISES | {
     **large_collections.PROMISES,
     **carts.PROMISES,
+    **job_queue.PROMISES,
     FORGOTTEN: "a script that was loaded once is known at every daemon",
     IDLE: "the lock, the limiter, the transfers, the medley, the pipelines and the carts get work done",
 }
@@ -30,6 +31,7 @@ PAUSE_SECONDS_MAX = 0.1  # between two turns of a client
 class Result(NamedTuple):
     violations: list[Violation]
     figures: dict[str, dict[str, int]]  # by workload: how often each thing was done, and each error was met
+    failures: list[Call]
 
 
 class Workloads:
@@ -54,7 +56,7 @@ class Workloads:
             self._pipe.send(restarts)
             result: Result = self._pipe.recv()
         except (EOFError, OSError):
-            result = Result([Violation(IDLE, "their process has failed")], {})
+            result = Result([Violation(IDLE, "their process has failed")], {}, [])
         self._process.join()
         return result
 
@@ -64,7 +66,7 @@ class Workloads:
         self._pipe.close()
         workloads: list[Workload] = [script_lock.ScriptLock(), limiter.Limiter(), transfers.Transfers(), medley.Medley(),
                                      several_keys.SeveralKeys(), large_collections.LargeCollections(),
-                                     carts.Carts(self._may_lose_disks)]
+                                     carts.Carts(self._may_lose_disks), job_queue.JobQueue()]
         sessions = {each: [Session(began, random.Random(f"{seed} {each.NAME} {client}")) for client in range(each.CLIENTS)]
                     for each in workloads}
         clients = [(workload, session) for workload, mine in sessions.items() for session in mine]
@@ -83,11 +85,12 @@ class Workloads:
                 workload.stopping.set()
         for each in running:
             each.result()
-        result = Result([], {})
+        result = Result([], {}, [])
         for workload, mine in sessions.items():
             # Taken first: the last audits are no work done under faults.
             successes, failures = workload.successes(), [call for session in mine for call in session.failures]
             result.violations.extend([*workload.conclude(mine[0]), *check_service(workload, successes, failures)])
+            result.failures.extend(failures)
             result.figures[workload.NAME] = dict(sorted(successes.items())) | Counter(call.reply.split(" ")[0] for call in failures)
             with open(folder / f"history-{workload.NAME}", "w", encoding="utf-8") as file:
                 file.writelines(f"{each!r}\n" for each in [*workload.history, *failures])

@@ -193,6 +193,19 @@ TEST_CASE("upgrade: a new cluster has the newest version that all its founders s
   }
 }
 
+TEST_CASE(
+    "upgrade: all releases take an even clock for a ballot, and an odd one for a weak write") {
+  Story story;
+  story.form();
+  story.run_for(seconds(10));
+  for (const auto level : {node::Level::kQuorum, node::Level::kOne, node::Level::kQuorum}) {
+    auto put = std::get<node::PutRequest>(put_request("k", "v"));
+    put.level = {level};
+    CHECK(std::get<node::PutReply>(*story.call(0, put)).version.hlc % 2 ==
+          (level == node::Level::kOne ? 1 : 0));
+  }
+}
+
 TEST_CASE("upgrade: a message of an unknown kind is counted") {
   Story story;
   story.form();
