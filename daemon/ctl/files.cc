@@ -43,15 +43,6 @@ std::expected<std::string, std::string> read_file(const std::string& name, size_
   return text;
 }
 
-std::expected<void, std::string> write_file(const std::string& name, std::string_view text) {
-  const File file(std::fopen(name.c_str(), "wb"));
-  if (!file || std::fwrite(text.data(), 1, text.size(), file.get()) != text.size() ||
-      std::fflush(file.get()) != 0) {
-    return file_failure(name);
-  }
-  return {};
-}
-
 void reserve_closed_streams() {
   for (const int stream : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
     // The lowest free number is the one that is opened.

@@ -1,4 +1,4 @@
-// Reads and writes whole files, standard input and standard output. Errors name the file and the
+// Reads whole files and standard input, and writes standard output. Errors name the file and the
 // system's reason. Plain functions.
 #pragma once
 
@@ -21,8 +21,6 @@ using File = std::unique_ptr<std::FILE, CloseFile>;
 // "-" is standard input, for both.
 std::expected<File, std::string> open_input(const std::string& name);
 std::expected<std::string, std::string> read_file(const std::string& name, size_t bytes_max);
-
-std::expected<void, std::string> write_file(const std::string& name, std::string_view text);
 
 // A standard stream that is closed would be the next socket, and values would go to the daemon as
 // commands. This takes its number, and it still cannot be used.

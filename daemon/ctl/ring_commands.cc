@@ -11,6 +11,7 @@
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/counted.h"
 #include "daemon/ctl/files.h"
+#include "daemon/ctl/output_file.h"
 #include "daemon/ctl/loss_check.h"
 #include "daemon/ctl/placement/placement_svg.h"
 #include "daemon/ctl/ring_check.h"

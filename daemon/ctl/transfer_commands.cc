@@ -9,6 +9,7 @@
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/counted.h"
 #include "daemon/ctl/files.h"
+#include "daemon/ctl/output_file.h"
 #include "daemon/ctl/transfer/dump_writer.h"
 #include "daemon/ctl/transfer/keyspace.h"
 #include "daemon/ctl/transfer/rdb_export.h"
@@ -23,12 +24,14 @@ struct Exported {
   size_t keys = 0;
   CodeCount code{};
   size_t flawed = 0;  // keys that the dump lacks
+  size_t causal = 0;  // those of them that no RDB file can hold
   bool has_unreadable_keys = false;
 
   Outcome add(KeyPiece piece) {
     if (rdb && piece.type == "causal") {
       piece.is_abandoned = true;
       piece.flaw = "Redis has no causal keys";
+      ++causal;
     }
     if (!rdb) {
       dump.add(piece);
@@ -74,17 +77,32 @@ Outcome report_omissions(const Keyspace& keyspace, const Exported& done) {
   return std::unexpected("the export is not complete: " + words);
 }
 
+// An export that lacks what another run might get is kept, but not in the place of an earlier one.
+Outcome commit_rdb_file(OutputFile& file, const Keyspace& keyspace, const Exported& done) {
+  const bool is_whole = done.flawed == done.causal && keyspace.gaps_text().empty();
+  if (is_whole || !file.replaces()) return file.commit();
+  const std::string name = file.divert(".incomplete");
+  Outcome committed = file.commit();
+  if (committed) print("the previous file stays; this export is in " + name + "\n", stderr);
+  return committed;
+}
+
 }  // namespace
 
 Outcome export_keys(Client& client, bool strings_only, const std::string& rdb_file) {
+  constexpr mode_t kOnlyOwner = 0600;
+  OutputFile file;
   Exported done;
   auto keyspace = Keyspace::open(client, client.credentials().database, strings_only);
   Outcome read = keyspace ? Outcome() : std::unexpected(keyspace.error());
-  if (read && !rdb_file.empty())
-    read = done.rdb.emplace().open(rdb_file == "-" ? "/dev/stdout" : rdb_file);
+  if (read && !rdb_file.empty()) {
+    read = file.open(rdb_file == "-" ? "/dev/stdout" : rdb_file, kOnlyOwner);
+    if (read) read = done.rdb.emplace(file).begin();
+  }
   if (read)
     read = keyspace->read_all([&done](KeyPiece piece) { return done.add(std::move(piece)); });
   if (read && done.rdb) read = done.rdb->finish();
+  if (read && done.rdb) read = commit_rdb_file(file, *keyspace, done);
   done.dump.finish();
   if (read) read = flush_output();
   if (!read) {

@@ -7,6 +7,7 @@
 
 #include "daemon/ctl/counted.h"
 #include "daemon/ctl/files.h"
+#include "daemon/ctl/output_file.h"
 #include "daemon/ctl/placement/placement_comparison.h"
 #include "daemon/ctl/placement/placement_report.h"
 #include "daemon/ctl/placement/placement_svg.h"

@@ -1,13 +1,11 @@
 #include "daemon/ctl/transfer/rdb_export.h"
 
-#include <fcntl.h>
 #include <xxhash.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <cstdlib>
-#include <cstring>
 
+#include "daemon/ctl/files.h"
 #include "daemon/ctl/transfer/stream_builder.h"
 #include "daemon/input/number.h"
 #include "storage/types/collection.h"
@@ -21,13 +19,6 @@ std::pair<uint64_t, uint64_t> fingerprint_of(std::string_view name, uint64_t see
 }
 
 }  // namespace
-
-Outcome RdbExport::open(const std::string& name) {
-  name_ = name;
-  const int descriptor = ::open(name.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-  if (descriptor >= 0) file_.reset(::fdopen(descriptor, "wb"));
-  return file_ ? write_unchecked(rdb::kFileHead) : failure();
-}
 
 Outcome RdbExport::add(const KeyPiece& piece) {
   if (piece.type == "library") {
@@ -145,28 +136,16 @@ Outcome RdbExport::finish() {
   storage::append_fixed(end, rdb::Opcode::kEnd);
   storage::append_fixed(end, rdb::checksum_of(end, needs_valkey_ ? valkey_checksum_ : checksum_));
   // The end comes last, so that no server takes the file with the wrong head.
-  if (needs_valkey_ &&
-      (std::fseek(file_.get(), 0, SEEK_SET) != 0 || !write_unchecked(rdb::kValkeyFileHead) ||
-       std::fseek(file_.get(), 0, SEEK_END) != 0)) {
-    return failure();
+  if (needs_valkey_) {
+    if (Outcome written = file_.overwrite_start(rdb::kValkeyFileHead); !written) return written;
   }
-  if (Outcome written = write_unchecked(end); !written) return written;
-  return std::fclose(file_.release()) == 0 ? Outcome() : failure();
+  return file_.append(end);
 }
 
 Outcome RdbExport::write(std::string_view bytes) {
   checksum_ = rdb::checksum_of(bytes, checksum_);
   valkey_checksum_ = rdb::checksum_of(bytes, valkey_checksum_);
-  return write_unchecked(bytes);
-}
-
-Outcome RdbExport::write_unchecked(std::string_view bytes) {
-  const bool is_written = std::fwrite(bytes.data(), 1, bytes.size(), file_.get()) == bytes.size();
-  return is_written ? Outcome() : failure();
-}
-
-Outcome RdbExport::failure() const {
-  return std::unexpected(name_ + ": " + std::strerror(errno));
+  return file_.append(bytes);
 }
 
 }  // namespace torc::ctl

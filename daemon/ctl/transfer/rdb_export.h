@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/ctl/files.h"
+#include "daemon/ctl/output_file.h"
 #include "daemon/ctl/transfer/key_piece.h"
 #include "daemon/rdb/writer.h"
 
@@ -19,8 +19,10 @@ namespace torc::ctl {
 
 class RdbExport {
  public:
-  // Only its owner may read a new file.
-  Outcome open(const std::string& name);
+  // The file must be open, and outlive it. The caller commits it after finish().
+  explicit RdbExport(OutputFile& file) : file_(file) {}
+
+  Outcome begin() { return file_.append(rdb::kFileHead); }
   // REQUIRES: it is one of a reader of a server, and no script or causal key.
   Outcome add(const KeyPiece& piece);
   Outcome finish();
@@ -43,11 +45,8 @@ class RdbExport {
   void add_to_stream(const Words& command);
   Outcome write_key(const KeyPiece& last, rdb::ValueType type);
   Outcome write(std::string_view bytes);
-  Outcome write_unchecked(std::string_view bytes);
-  Outcome failure() const;
 
-  std::string name_;
-  File file_;
+  OutputFile& file_;
   // A key can turn the file into one for Valkey, which has another head.
   bool needs_valkey_ = false;
   bool has_lifetimes_ = false;
