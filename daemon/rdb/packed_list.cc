@@ -15,7 +15,7 @@ constexpr uint16_t kManyItems = UINT16_MAX;  // they are not counted
 // Of the numbers in a listpack that stand behind the marks from 0xf1 on.
 constexpr std::array<size_t, 4> kNumberBytes = {2, 3, 4, 8};
 
-// An item of a listpack ends with its size, in so many digits of 7 bits.
+// An item of a listpack ends with its back-length: its size, in at least so many digits of 7 bits.
 size_t trailer_bytes(size_t item_bytes) {
   return (std::bit_width(item_bytes) + 6) / 7;
 }
@@ -89,7 +89,7 @@ std::string PackedList::listpack_item() {
   } else {
     input_.fail(kMalformedList);
   }
-  // Older servers put a zero before the sizes 2^14 - 1 and 2^21 - 1.
+  // Only a padded back-length begins with a zero. Valkey 9.1.0 and Redis 8.8.0 leave that out.
   const size_t size = before - rest_.rest().size();
   rest_.take(trailer_bytes(size) + (rest_.rest().starts_with('\0') ? 1 : 0));
   return item;
@@ -140,13 +140,14 @@ void ListpackWriter::add(uint64_t number) {
 void ListpackWriter::add(const ListpackWriter& other) {
   bytes_ += other.bytes_;
   items_ += other.items_;
-  misleads_ |= other.misleads_;
+  has_padding_ |= other.has_padding_;
 }
 
 void ListpackWriter::end_item(size_t begin) {
   const size_t size = bytes_.size() - begin;
-  const size_t digits = trailer_bytes(size);
-  misleads_ |= digits > 1 && trailer_bytes(size + 1) > digits;
+  // The format pads the largest size of each width, from 2^14 - 1 on, with a leading zero.
+  const size_t digits = size < 1 << 7 ? 1 : trailer_bytes(size + 1);
+  has_padding_ |= digits > trailer_bytes(size);
   for (size_t i = 0; i < digits; ++i)
     bytes_ += static_cast<char>((size >> 7 * (digits - 1 - i) & 0x7f) | (i > 0 ? 0x80 : 0));
   ++items_;

@@ -47,16 +47,16 @@ class ListpackWriter {
 
   size_t bytes() const { return bytes_.size(); }
   std::string whole() const;
-  // It has an item of 2^14 - 1 or 2^21 - 1 bytes. Older servers expect a further byte behind
-  // these, and do not check.
-  bool misleads_older_servers() const { return misleads_; }
+  // Whether it has an item of 2^14 - 1 or 2^21 - 1 bytes, whose back-length is padded. Valkey 9.1.0
+  // and Redis 8.8.0 have a bug that makes them crash when they read such an item.
+  bool has_padding() const { return has_padding_; }
 
  private:
   void end_item(size_t begin);
 
   std::string bytes_;
   size_t items_ = 0;
-  bool misleads_ = false;
+  bool has_padding_ = false;
 };
 
 }  // namespace torc::rdb

@@ -108,13 +108,13 @@ void StreamWriter::end_node() {
   for (const std::string& name : node.usual_fields) list.add(name);
   list.add(kNone);
   list.add(node.entries);
-  if (list.misleads_older_servers()) version_ = kFirstValkeyVersion;
+  has_padding_ |= list.has_padding();
   append_string(ended_nodes_, with_id({}, node.base));
   append_string(ended_nodes_, list.whole());
   ++ended_count_;
 }
 
-uint16_t StreamWriter::append_to(std::string& out) {
+void StreamWriter::append_to(std::string& out) {
   const auto append_id = [&out](storage::StreamId id) {
     append_length(out, id.ms);
     append_length(out, id.sequence);
@@ -145,7 +145,6 @@ uint16_t StreamWriter::append_to(std::string& out) {
       out += consumer.ids;
     }
   }
-  return version_;
 }
 
 }  // namespace torc::rdb

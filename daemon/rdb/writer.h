@@ -1,6 +1,6 @@
 // Writes values in the plainest encodings that Redis has, without compression. Redis 6 reads all
-// but streams, whose counts need Redis 7; Valkey reads all. A hash with lifetimes, and the rare
-// stream that older servers would misread, get Valkey's version, so that they refuse it. Pure.
+// but streams, whose counts need Redis 7; Valkey reads all. A hash with lifetimes gets Valkey's
+// version, so that other servers refuse it. Pure.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +18,7 @@ namespace torc::rdb {
 constexpr std::string_view kFileHead = "REDIS0010";
 constexpr std::string_view kValkeyFileHead = "VALKEY080";
 constexpr uint16_t kPlainVersion = 9;
+constexpr uint16_t kStreamVersion = 10;
 
 void append_length(std::string& out, uint64_t length);
 void append_string(std::string& out, std::string_view text);
@@ -43,8 +44,10 @@ class StreamWriter final : public storage::StreamVisitor {
   void on_head(const storage::StreamHead& head) override { head_ = head; }
   Status end_batch() override { return {}; }
 
-  // What follows the code. Ends the object's use. Returns the version that it needs.
-  uint16_t append_to(std::string& out);
+  // Appends what follows the code. The writer takes no more parts after that.
+  void append_to(std::string& out);
+  // See ListpackWriter::has_padding(). REQUIRES: append_to() was called.
+  bool has_padding() const { return has_padding_; }
 
  private:
   struct Consumer {
@@ -76,7 +79,7 @@ class StreamWriter final : public storage::StreamVisitor {
   Node node_;
   std::string ended_nodes_;
   uint64_t ended_count_ = 0;
-  uint16_t version_ = 10;
+  bool has_padding_ = false;
   std::map<std::string, Group> groups_;
 };
 

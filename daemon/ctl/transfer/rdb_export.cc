@@ -112,8 +112,7 @@ Outcome RdbExport::write_key(const KeyPiece& last, rdb::ValueType type) {
   }
   const bool is_timed = insert_expiries();
   head += is_timed ? static_cast<char>(rdb::Code::kValkeyHashWithLifetimes) : rdb::code_of(type);
-  if (is_timed && !std::exchange(has_lifetimes_, true)) {
-    needs_valkey_ = true;
+  if (is_timed && !std::exchange(needs_valkey_, true)) {
     print("only Valkey 9 loads the file: fields have lifetimes, as in " +
               key_text(last.key, last.database) + "\n",
           stderr);
@@ -121,10 +120,9 @@ Outcome RdbExport::write_key(const KeyPiece& last, rdb::ValueType type) {
   rdb::append_string(head, last.key);
   if (is_counted) rdb::append_length(head, value_.count);
   if (type == rdb::ValueType::kString) rdb::append_length(head, value_.elements.size());
-  if (type == rdb::ValueType::kStream &&
-      value_.stream.append_to(value_.elements) == rdb::kFirstValkeyVersion) {
-    needs_valkey_ = true;
-    print("only Valkey 9 loads the file: a Redis may misread a value of " +
+  if (type == rdb::ValueType::kStream) value_.stream.append_to(value_.elements);
+  if (value_.stream.has_padding()) {
+    print("Valkey 9.1.0 and Redis 8.8.0 have a bug that makes them crash when they read " +
               key_text(last.key, last.database) + "\n",
           stderr);
   }

@@ -49,7 +49,6 @@ class RdbExport {
   OutputFile& file_;
   // A key can turn the file into one for Valkey, which has another head.
   bool needs_valkey_ = false;
-  bool has_lifetimes_ = false;
   uint64_t checksum_ = rdb::checksum_of(rdb::kFileHead);
   uint64_t valkey_checksum_ = rdb::checksum_of(rdb::kValkeyFileHead);
   std::optional<uint32_t> database_;

@@ -16,11 +16,12 @@ def encodings(port):
     numbers = [str(sign * 2**bits + step) for bits in (0, 3, 7, 12, 15, 23, 31, 62) for sign in (1, -1) for step in (-1, 0)]
     # On both sides of each size at which a length takes a further byte.
     texts = [("ab" * size)[:size] for size in (0, 63, 64, 125, 126, 253, 254, 4095, 4096, 16377, 16379, 16383, 16384, 70000)]
-    disputed = "x" * 16378  # older servers pack it otherwise
+    disputed = "x" * 16378  # Its back-length is padded, except by Valkey 9.1.0 and Redis 8.8.0.
     scores = ["inf", "-inf", "0.1", "-7", "1e300", "5e-324", "4503599627370497"]
     many = [f"m{number}" for number in range(1500)]
     commands = [*(["SET", f"string{i}", word] for i, word in enumerate(numbers + texts)),
-                ["XADD", "disputed", "1-1", "f", disputed, "g", "w"], ["RPUSH", "items", *numbers, disputed, *texts], ["RPUSH", "many items", *many],
+                ["XADD", "disputed", "1-1", "f", disputed, "g", "w"], ["XADD", "disputed", "2-1", disputed, "x" * 2097146],
+                ["RPUSH", "items", *numbers, disputed, *texts], ["RPUSH", "many items", *many],
                 *(["SADD", f"integers{bits}", "1", str(-(2**bits))] for bits in (14, 30, 63)),
                 ["SADD", "members", "a", "7"], ["SADD", "many members", *many],
                 ["HSET", "fields", *numbers], ["HSET", "many fields", *many],

@@ -18,7 +18,7 @@
 namespace torc::node::commands {
 namespace {
 
-void dump_stream(Call& call, std::string& out, uint16_t& version) {
+void dump_stream(Call& call, std::string& out) {
   Stream stream(call, 1);
   call.expect_listing(0, StoredCollection::stored_bytes(call, 1));
   rdb::StreamWriter writer;
@@ -37,7 +37,7 @@ void dump_stream(Call& call, std::string& out, uint16_t& version) {
     if (!fields) return call.fail(kDamagedCollection);
     writer.on_entry(entry.id, *fields);
   }
-  version = writer.append_to(out);
+  writer.append_to(out);
 }
 
 void dump_collection(Call& call, ValueType type, std::string& out, uint16_t& version) {
@@ -259,7 +259,8 @@ void dump(Call& call) {
   std::string payload(1, rdb::code_of(type));
   uint16_t version = rdb::kPlainVersion;
   if (type == ValueType::kStream) {
-    dump_stream(call, payload, version);
+    version = rdb::kStreamVersion;
+    dump_stream(call, payload);
   } else if (storage::is_collection(type)) {
     dump_collection(call, type, payload, version);
   } else if (StringValue string(call, 1); call.spend(string.size() / kBytesPerWork)) {
