@@ -233,7 +233,6 @@ int guard_sort(lua_State* state) {
 
 int open_table(lua_State* state) {
   luaopen_table(state);
-  remove_fields(state, {"setn"});
   put_guard(state, "concat", guard_concat);
   put_guard(state, "foreach", guard_all_pairs);
   put_guard(state, "foreachi", guard_foreachi);
@@ -267,6 +266,29 @@ int open_math(lua_State* state) {
   luaopen_math(state);
   set_function(state, "random", random_number);
   set_function(state, "randomseed", seed_random);
+  return 1;
+}
+
+// ---- os
+
+int read_clock(lua_State* state) {
+  constexpr uint64_t kWorkOfReading = 10;
+  charge(state, kWorkOfReading);
+  lua_pushnumber(state, Sandbox::of(state).counted_seconds());
+  return 1;
+}
+
+int open_os(lua_State* state) {
+  lua_newtable(state);
+  set_function(state, "clock", read_clock);
+  return 1;
+}
+
+// ---- coroutine
+
+int open_coroutine(lua_State* state) {
+  lua_newtable(state);
+  set_lacking(state, "coroutine", {"create", "resume", "running", "status", "wrap", "yield"});
   return 1;
 }
 
@@ -370,12 +392,8 @@ void open_global(lua_State* state, const char* name, lua_CFunction open) {
 }
 
 int miss_global(lua_State* state) {
-  constexpr const char* kWords = "Script attempted to access nonexistent global variable";
-  const std::string_view name = text_argument(state, 2);
-  const bool is_in_redis = name == "coroutine" || name == "load" || name == "loadstring";
-  if (!is_in_redis) return luaL_error(state, "%s '%s'", kWords, lua_tostring(state, 2));
-  Sandbox::of(state).end_at_limit(lua_pushfstring(state, "ERR %s '%s', and nothing is written",
-                                                  kWords, lua_tostring(state, 2)));
+  return luaL_error(state, "Script attempted to access nonexistent global variable '%s'",
+                    luaL_checkstring(state, 2));
 }
 
 // Pushes the _G of scripts.
@@ -414,14 +432,17 @@ void open_libraries(lua_State* state) {
   open_global(state, "string", open_string);
   open_global(state, "table", open_table);
   open_global(state, "math", open_math);
+  open_global(state, "os", open_os);
+  open_global(state, "coroutine", open_coroutine);
   open_global(state, "bit", open_bit);
   open_global(state, "cjson", open_cjson);
   open_global(state, "cmsgpack", open_cmsgpack);
   open_global(state, "struct", open_struct);
 
   lua_pushvalue(state, LUA_GLOBALSINDEX);
-  remove_fields(state, {"coroutine", "dofile", "getfenv", "load", "loadfile", "loadstring",
-                        "newproxy", "print", "setfenv"});
+  remove_fields(state, {"dofile", "getfenv", "loadfile", "newproxy", "print", "setfenv"});
+  set_lacking(state, "_G",
+              {"load", "loadstring", "__redis__err__handler", "__server__err__handler"});
   put_guard(state, "collectgarbage", guard_collectgarbage);
   put_guard(state, "tonumber", guard_tonumber);
   put_guard(state, "unpack", guard_unpack);

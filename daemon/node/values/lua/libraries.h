@@ -1,5 +1,6 @@
-// The functions that a script sees: Lua's base, string, table and math; bit, cjson, cmsgpack and
-// struct. None reads files or loads code, and those that can take long count their work. Pure.
+// The functions that a script sees: Lua's base, string, table, math and os; bit, cjson, cmsgpack
+// and struct. None reads files or loads code, and those that can take long count their work. Each
+// name that Valkey has is there, so no script stops halfway at a missing one. Pure.
 #pragma once
 
 #include <initializer_list>

@@ -270,6 +270,10 @@ int open_cmsgpack(lua_State* state) {
   set_function(state, "unpack", unpack_all);
   set_function(state, "unpack_one", unpack_one);
   set_function(state, "unpack_limit", unpack_limit);
+  set_text(state, "_NAME", "cmsgpack");
+  set_text(state, "_VERSION", "lua-cmsgpack 0.4.0");  // whose behavior this has
+  set_text(state, "_DESCRIPTION", "MessagePack for the scripts of torc");
+  set_text(state, "_COPYRIGHT", "see the license of torc");
   return 1;
 }
 

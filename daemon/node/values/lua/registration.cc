@@ -136,8 +136,9 @@ void open_registration(lua_State* state) {
   push_strict_table(state);
   push_strict_table(state);
   lua_getglobal(state, "redis");
-  for (const char* const name : {"log", "LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING",
-                                 "REDIS_VERSION", "REDIS_VERSION_NUM"}) {
+  for (const char* const name :
+       {"log", "LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING", "SERVER_NAME",
+        "REDIS_VERSION", "REDIS_VERSION_NUM", "VALKEY_VERSION", "VALKEY_VERSION_NUM"}) {
     lua_getfield(state, -1, name);
     lua_setfield(state, -3, name);
   }

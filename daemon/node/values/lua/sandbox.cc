@@ -45,8 +45,14 @@ Sandbox::Sandbox(Snapshot& snapshot, uint64_t& work, uint64_t work_max, uint64_t
 
 void Sandbox::look(lua_State* state, lua_Debug* /*where*/) {
   Sandbox& self = of(state);
-  self.work_ += static_cast<uint64_t>(lua_gethookcount(state));
+  const auto instructions = static_cast<uint64_t>(lua_gethookcount(state));
+  self.work_ += instructions;
+  self.counted_work_ += instructions;
   if (!self.may_go_on()) self.end_at_limit(kTooLong);
+}
+
+double Sandbox::counted_seconds() const {
+  return static_cast<double>(counted_work_ * kNsPerWork) / 1e9;
 }
 
 bool Sandbox::may_go_on() {
@@ -117,6 +123,7 @@ void Sandbox::charge(uint64_t work) {
   // No clock could stop it once it has begun.
   if (work > kAllWorkMax && is_timed()) end_at_limit(kOutOfTime);
   work_ += work;
+  counted_work_ += work;
   if (limit_met_ != nullptr || (work_ - timed_at_ > kWorkPerTiming && !may_go_on()))
     end_at_limit(kTooLong);
 }

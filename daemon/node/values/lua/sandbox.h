@@ -40,6 +40,9 @@ class Sandbox {
   uint64_t& random() { return *random_; }
   void* owner() const { return owner_; }
   size_t bytes() const { return bytes_; }
+  // The time so far, as estimated from instructions and charges. No clock has a part in it, so a
+  // script that is run again takes the same way.
+  double counted_seconds() const;
 
   // Raises an error if that is too much, or if a limit was met before.
   void charge(uint64_t work);
@@ -78,6 +81,7 @@ class Sandbox {
   uint64_t timed_at_ = work_;           // the work when the time was counted last
   uint64_t ns_ = 0;                     // from the first timing until then
   Timing turn_began_{0, work_};
+  uint64_t counted_work_ = 0;  // of instructions and charges alone
   uint64_t* const random_;
   void* const owner_;
   size_t bytes_;
@@ -121,6 +125,10 @@ inline std::string_view text_argument(lua_State* state, int index) {
 // Sets a field of the table on top of the stack.
 inline void set_function(lua_State* state, const char* name, lua_CFunction function) {
   lua_pushcfunction(state, function);
+  lua_setfield(state, -2, name);
+}
+inline void set_text(lua_State* state, const char* name, std::string_view text) {
+  push_text(state, text);
   lua_setfield(state, -2, name);
 }
 

@@ -156,7 +156,7 @@ class Run {
   }
 
   static void open_redis(lua_State* state) {
-    lua_createtable(state, 0, 24);
+    lua_createtable(state, 0, 32);
     set_function(state, "call", member<&Run::call>);
     set_function(state, "pcall", member<&Run::try_call>);
     set_function(state, "setresp", member<&Run::set_protocol>);
@@ -188,10 +188,14 @@ class Run {
       lua_pushinteger(state, number);
       lua_setfield(state, -2, name);
     }
-    lua_pushliteral(state, "7.2.4");
-    lua_setfield(state, -2, "REDIS_VERSION");
+    // The name is that of HELLO, and the versions are those whose commands a script can expect.
+    set_text(state, "SERVER_NAME", "torc");
+    set_text(state, "REDIS_VERSION", "7.2.4");
     lua_pushinteger(state, 0x070204);
     lua_setfield(state, -2, "REDIS_VERSION_NUM");
+    set_text(state, "VALKEY_VERSION", "9.1.0");
+    lua_pushinteger(state, 0x090100);
+    lua_setfield(state, -2, "VALKEY_VERSION_NUM");
     lua_pushvalue(state, -1);
     lua_setglobal(state, "server");
     lua_setglobal(state, "redis");

@@ -70,6 +70,8 @@ TEST_CASE("script: an error that Redis cannot give aborts it, and the transactio
            "string.dump(function() end)",
            "coroutine.wrap(function() end)()",
            "loadstring('return 1')",
+           "rawget(_G, 'load')(function() end)",
+           "__server__err__handler('x')",
            "string.find(('a'):rep(300), ('a?'):rep(300))",
        }) {
     for (const std::string& guarded :
@@ -160,13 +162,28 @@ TEST_CASE("script: what would crash a plain Lua is an error") {
 
 TEST_CASE("script: it sees no files and no code, and leaves nothing behind") {
   KeyState state;
-  for (const std::string name :
-       {"package", "require", "os", "io", "debug", "load", "loadstring", "dofile", "getfenv"})
+  for (const std::string name : {"package", "require", "io", "debug", "dofile", "getfenv"})
     CHECK(run(script_step("return " + name), state)
               .contains("nonexistent global variable '" + name + "'"));
   CHECK(run(script_step("string.len = nil return 1"), state) == ":1\r\n");
   CHECK(run(script_step("return ('abc'):len()"), state) == ":3\r\n");
   CHECK(run(script_step("return x"), state).starts_with("ERR"));
+}
+
+TEST_CASE("script: os.clock() advances, and tells the same in each run") {
+  const pb::Step script = script_step(
+      "redis.call('SET', KEYS[1], 'half') local began = os.clock() "
+      "while os.clock() - began < 0.01 do end "
+      "redis.call('SET', KEYS[1], 'done') return tostring(os.clock())",
+      {"k"});
+  KeyState state;
+  const std::string first = run(script, state);
+  CHECK(first.contains("0.01"));
+  CHECK(state == KeyState{"done"});
+  static uint64_t now_ns = 0;
+  thread_time_ns = [] { return now_ns += 100'000; };
+  CHECK(run(script, state) == first);
+  thread_time_ns = nullptr;
 }
 
 TEST_CASE("script: neither its outcome nor its work depends on what ran before") {
