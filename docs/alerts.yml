@@ -67,8 +67,8 @@ groups:
           summary: Some daemons act on an older topology
           action: See `torc check`.
       - alert: TorcAlarm
-        # Other rules tell of the first two. A small cluster may be meant so, and a notice asks for nothing.
-        expr: torc_condition{id!~"keys_unavailable|member_down|too_few_members|depends_on_rack|loss_accepted|versions_differ|upgrade_open"} == 1
+        # Other rules tell of the first two and the last two. A small cluster may be meant so, and a notice asks for nothing.
+        expr: torc_condition{id!~"keys_unavailable|member_down|too_few_members|depends_on_rack|loss_accepted|upgrade_open|versions_differ|users_differ"} == 1
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -81,6 +81,13 @@ groups:
         annotations:
           summary: Members have run different versions for hours
           action: "`torc upgrade` shows the releases, and names the next step."
+      - alert: TorcUsersDiffer
+        expr: torc_condition{id="users_differ"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The users of {{ $labels.instance }} differ from those of another daemon"
+          action: "`torc status` names the daemons. Give all the same `--users` file."
       - alert: TorcDiskFillsUp
         expr: torc_disk_free_bytes / torc_disk_size_bytes < 0.15
         for: 5m

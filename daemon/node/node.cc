@@ -25,6 +25,13 @@ std::optional<Command> command_from(RequestId id, Request& request, Instant dead
       request);
 }
 
+// Whether it reads or changes what clients keep in the cluster.
+bool uses_data(const Request& request) {
+  return is_one_of<RecordRequest, PutRequest, CausalPutRequest, StepsRequest, TransactionRequest,
+                   BlockingRequest, ScanRequest, KeysRequest, RandomKeyRequest, ScriptRequest,
+                   FlushRequest, NotificationsRequest, PublishRequest>(request);
+}
+
 }  // namespace
 
 // ---- Which part a message or a request goes to
@@ -95,6 +102,7 @@ void Node::Impl::answer(pb::Envelope& message, Judgment::Outsider outsider) {
 
 void Node::Impl::take_as_newcomer(pb::Envelope& message) {
   if (bootstrap_.is_listening()) return bootstrap_.on_message(message);
+  logins_.on_message(message);
   if (message.has_topology()) {
     clock_.keep_ahead();  // by the clock of the cluster, and on disk before the topology
     keeper_.on_record(message);
@@ -117,6 +125,7 @@ void Node::Impl::take(pb::Envelope& message, bool tells_health, Permit permit) {
   const NodeId from{message.from()};
   if (message.majority_floor() != 0)
     expiry_clock_.on_majority_floor(from, message.majority_floor());
+  if (tells_of_users(message)) logins_.on_message(message);
   switch (message.message_case()) {
     case Message::kBatch:
       return replica_.on_batch(message, std::move(permit));
@@ -364,8 +373,14 @@ bool Node::Impl::refuses(RequestId id, const Request& request) {
     runtime_.env.answer(id, ErrorReply{ErrorReply::kUnavailable, std::move(words)});
     return true;
   };
-  if (!cluster_.self) return refuse("this daemon is starting");
+  if (logins_.verdict() != LoginGuard::Verdict::kServe) {
+    if (logins_.verdict() == LoginGuard::Verdict::kDeny) return refuse(kLacksUsersWords);
+    // The request would run on when the first member answers, whatever that says of users.
+    if (uses_data(request))
+      return refuse("too few members answer: this daemon has reached none since its start");
+  }
   if (!is_member()) {
+    if (!cluster_.self) return refuse("this daemon is starting");
     return refuse("this daemon is not yet a member of a cluster" +
                   (config_.repairs.empty() ? "" : ": " + config_.repairs));
   }
@@ -602,6 +617,7 @@ void Node::Impl::on_state_ready() {
     joiner_.start(state_.addresses());
     founder_.start();
   }
+  logins_.start(state_.members_with_users());
 }
 
 void Node::Impl::on_view_changed(const ClusterView* before) {
@@ -662,6 +678,7 @@ void Node::Impl::on_layout_changed(const ClusterView* before) {
     copy_receiver_.start(state_.restarts());
     repairer_.start();
   }
+  logins_.judge();
   move_log_.on_view_changed(before);
   if (before != nullptr) keeper_.tell_removed(*before);
   gossip_.on_view_changed(before, state_.restarts());
@@ -717,12 +734,15 @@ Node::Impl::Unready Node::Impl::unready() const {
   if (cluster_.dismissal != nullptr) return {"no longer a member of the cluster"};
   if (is_draining()) return {"the daemon is stopping"};
   if (!cluster_.self) return loading("the daemon is starting");
+  if (logins_.verdict() == LoginGuard::Verdict::kDeny) return {kLacksUsersWords};
   if (!is_member()) return loading("not a member of a cluster yet");
   if (disk_doubt_.awaited_source()) return loading("the disk catches up with what it has lost");
   if (disk_.has_lost_writes) return {"the disk has lost writes; torc status tells what follows"};
   if (disk_.is_doubtful)
     return loading("others have yet to confirm that the disk is not an old one");
   if (const std::string_view why = runtime_.conditions.unready(); !why.empty()) return {why};
+  if (logins_.verdict() == LoginGuard::Verdict::kUnknown)
+    return loading("no member with data has answered since the start");
   if (!clock_ready_ || !is_store_checked_) return loading("the daemon is starting");
   return {};
 }
@@ -806,6 +826,12 @@ void Node::on_disk_space(DiskSpace space, Now now) {
 }
 void Node::on_symptom(Symptom symptom, bool holds, std::string detail, Now now) {
   impl_->input(now, [&] { impl_->on_symptom(symptom, holds, std::move(detail)); });
+}
+void Node::on_users(uint64_t digest) {
+  impl_->logins().on_own_users(digest);
+}
+bool Node::denies_clients() const {
+  return impl_->logins().verdict() == LoginGuard::Verdict::kDeny;
 }
 void Node::on_disk_pace(DiskPace pace, Now now) {
   impl_->input(now, [&] { impl_->on_disk_pace(pace); });

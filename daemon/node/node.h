@@ -75,6 +75,11 @@ class Node {
   void on_disk_pace(DiskPace pace, Now now);
   // Whether a symptom holds that only the shell can see; `detail` as in Facts.
   void on_symptom(Symptom symptom, bool holds, std::string detail, Now now);
+  // The digest of this daemon's users; 0: it has none. Told at once after start(), and then now and
+  // then.
+  void on_users(uint64_t digest);
+  // It has no users in a cluster that has them, so the caller lets no client ask anything.
+  bool denies_clients() const;
 
   // For the simulator, whose purge age is shorter than a request while it injects faults.
   void set_purge_age(Duration age);

@@ -30,6 +30,7 @@
 #include "daemon/node/epochs/seed_caller.h"
 #include "daemon/node/epochs/topology_keeper.h"
 #include "daemon/node/health/flap_watch.h"
+#include "daemon/node/health/login_guard.h"
 #include "daemon/node/health/service_watch.h"
 #include "daemon/node/health/stall_watch.h"
 #include "daemon/node/health/stream_watch.h"
@@ -138,6 +139,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   void on_clients_gone() { drain_.on_clients_gone(); }
   ClientDesk& clients() { return clients_; }
   Monitors& monitors() { return monitors_; }
+  LoginGuard& logins() { return logins_; }
   bool is_draining() const { return drain_.stage() != Drain::Stage::kServing; }
   bool is_drained() const { return drain_.stage() == Drain::Stage::kDrained; }
   void shutdown() { gossip_.leave(); }
@@ -264,6 +266,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   IntervalClock interval_clock_{runtime_, cluster_, time_, disk_, gossip_};
   ClockAlarms clock_alarms_{runtime_, cluster_, time_};
   VersionWatch version_watch_{runtime_, cluster_};
+  LoginGuard logins_{runtime_, cluster_};
   ClockKeeper clock_{runtime_, time_, disk_};
   ExpiryClock expiry_clock_{runtime_, cluster_, time_};
   PurgeFence fence_{runtime_};

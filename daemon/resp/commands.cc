@@ -224,7 +224,10 @@ void interpret(const Arguments& arguments, Connection& connection, Action& actio
   action.command =
       command != nullptr ? static_cast<CommandNumber>(command - commands().data() + 1) : 0;
   bool has_run = false;
-  if (connection.is_stranger() && (command == nullptr || !command->needs_no_user())) {
+  if (connection.is_stranger() && !connection.info.denial.empty()) {
+    answer_error(connection.info.denial, action);
+    action.kind = Action::Kind::kAnswerAndClose;
+  } else if (connection.is_stranger() && (command == nullptr || !command->needs_no_user())) {
     answer_error("NOAUTH Authentication required.", action);
   } else if (command != nullptr) {
     has_run = run(*command, arguments, connection, action);

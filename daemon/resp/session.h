@@ -98,6 +98,9 @@ struct SessionInfo {
   uint64_t client_id_base = 0;
   bool syncs_each_write = true;
   MonitorFeed* monitor_feed = nullptr;
+  // If it is not empty, this error answers the first command, and ends the session. It REQUIRES
+  // `needs_user`.
+  std::string denial{};
 
   // What CLIENT ID answers.
   uint64_t client_id() const { return client_id_base + id; }

@@ -141,6 +141,7 @@ std::expected<void, std::string> EventLoop::listen(storage::BatchExecutor& execu
 
 node::ExitCode EventLoop::run() {
   node_->start(now());
+  tell_users();
   uv_run(&loop_, UV_RUN_DEFAULT);
   lost_store_.set_place(node_->place());  // it may have ended before the first tick
   board_.close();
@@ -330,11 +331,19 @@ void EventLoop::follow_drain() {
   clients_->stop(ClientStop::kFinish);
 }
 
+void EventLoop::follow_denial() {
+  if (!running_ || node_->denies_clients() == is_denied_) return;
+  is_denied_ = !is_denied_;
+  clients_->set_denied(is_denied_);
+  board_.set_denied(is_denied_);
+}
+
 // ---- Once per turn, before the loop sleeps
 
 void EventLoop::flush() {
   const Instant began_at = now().at;
   deliver_lost();
+  follow_denial();
   if (const Address caller = gossip_->take_foreign()) on_foreign_call(caller);
   if (const Address caller = gossip_->take_other_version()) peers_->warn_of_version(caller);
   for (int round = 0; round < kAnswerRoundsMax; ++round) {
@@ -501,7 +510,13 @@ void EventLoop::tell_disk_space(MetricsSnapshot& snapshot) {
   if (running_ && node_->epoch() != 0) lost_store_.make_room(free, total);
 }
 
+void EventLoop::tell_users() {
+  const std::shared_ptr<Accounts>& accounts = config_.access.accounts;
+  if (running_) node_->on_users(accounts ? accounts->digest() : 0);
+}
+
 void EventLoop::on_tick() {
+  tell_users();
   if (config_.cluster_key.refresh()) use_cluster_key();
   if (running_ && config_.start_problem)
     tell_finding(node::Symptom::kStartFilesWrong, config_.start_problem());

@@ -130,6 +130,9 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   void drain(const char* reason);
   // Once the Node drains, whoever has made it, clients begin no more commands.
   void follow_drain();
+  // Has clients and HTTP refused for as long as the Node denies them.
+  void follow_denial();
+  void tell_users();
   void stop_when_drained();
   void end_when_sent();
 
@@ -161,7 +164,8 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   uint32_t last_question_ = 0;
   std::string monitored_;      // lines that the Node has not taken yet
   uint64_t placed_epoch_ = 0;  // of the file PLACE
-  bool was_ready_ = false;     // since the start
+  bool is_denied_ = false;
+  bool was_ready_ = false;  // since the start
   DiskWatch disk_watch_;
   SeedNames seed_names_{config_.seed_names};
 

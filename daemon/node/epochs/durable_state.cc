@@ -4,6 +4,7 @@
 
 #include "daemon/node/base/shared/purge_fence.h"
 #include "daemon/node/base/util/durable_counter.h"
+#include "daemon/node/health/login_guard.h"
 #include "daemon/node/identity/address_book.h"
 #include "daemon/node/identity/identity.pb.h"
 #include "daemon/node/time/clock_keeper.h"
@@ -38,7 +39,8 @@ std::vector<std::string> DurableState::names() {
           std::string(kClearedName),
           std::string(ExpiryClock::kMajorityFloorName),
           std::string(AddressBook::kName),
-          std::string(kTagsName)};
+          std::string(kTagsName),
+          std::string(LoginGuard::kName)};
 }
 
 void DurableState::start() {
@@ -123,6 +125,7 @@ std::string DurableState::take(const storage::ReadMetaResult& stored) {
   format_ = stored.format;
   addresses_ = stored.values[9].value_or("");
   tags_ = stored.values[10].value_or("");
+  members_with_users_ = stored.values[11].value_or("");
   agreement_ = agreement.value_or("");
   return {};
 }

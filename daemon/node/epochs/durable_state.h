@@ -59,6 +59,8 @@ class DurableState {
   const std::string& addresses() const { return addresses_; }
   // Likewise of the TagDesk.
   const std::string& tags() const { return tags_; }
+  // Likewise of the LoginGuard.
+  const std::string& members_with_users() const { return members_with_users_; }
   // Nullopt when this daemon is not a member yet.
   const std::optional<pb::TopologyRecord>& topology() const { return topology_; }
 
@@ -84,6 +86,7 @@ class DurableState {
   std::string agreement_;
   std::string addresses_;
   std::string tags_;
+  std::string members_with_users_;
   std::optional<pb::TopologyRecord> topology_;
 };
 

@@ -20,6 +20,7 @@ void StreamWatch::tell_findings(pb::StreamProbe& probe) const {
   for (const NodeId member : health_.with_bad_links) probe.add_with_bad_links(member.value);
   probe.set_stored_bytes(runtime_.metrics.bytes);
   if (const auto room = runtime_.metrics.room_for_moves) probe.set_room_for_moves(*room);
+  if (runtime_.users_digest) probe.set_users_digest(*runtime_.users_digest);
 }
 
 void StreamWatch::take_findings(NodeId member, const pb::StreamProbe& probe) {

@@ -3,10 +3,14 @@
 #include <openssl/crypto.h>
 #include <openssl/hmac.h>
 #include <openssl/rand.h>
+#include <openssl/sha.h>
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
+#include <bit>
+#include <format>
 #include <optional>
+#include <ranges>
 #include <set>
 #include <utility>
 #include <vector>
@@ -162,6 +166,21 @@ std::expected<UsersFile, std::string> parse_users(std::string_view toml) {
   return file;
 }
 
+uint64_t digest_of(const Users& users) {
+  std::set<std::string> lines;  // so that no order in the file counts
+  for (const resp::UserPtr& user : users | std::views::values | std::views::join) {
+    std::set<std::string> keys;
+    for (const node::Glob& pattern : user->keys) keys.insert(pattern.text());
+    const std::string_view up_to_salt(user->password.data(), user->password.rfind('$'));
+    lines.insert(std::format("{} {} {} {} {} {} {}", user->name, up_to_salt, user->may_read,
+                             user->may_write, user->may_flush, user->is_admin, keys));
+  }
+  const std::string text = std::format("{}", lines);
+  std::array<unsigned char, SHA256_DIGEST_LENGTH> hash{};
+  SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(), hash.data());
+  return std::bit_cast<std::array<uint64_t, 4>>(hash).front() | 1;
+}
+
 Accounts::Accounts(const std::string& path) : path_(path), file_({path}) {
   if (RAND_bytes(secret_.data(), static_cast<int>(secret_.size())) != 1) throw std::bad_alloc();
 }
@@ -170,6 +189,7 @@ std::expected<std::shared_ptr<Accounts>, std::string> Accounts::open(const std::
   std::shared_ptr<Accounts> accounts(new Accounts(path));
   auto file = accounts->read();
   if (!file) return std::unexpected(std::move(file.error()));
+  accounts->digest_ = digest_of(file->users);
   accounts->users_ = std::move(file->users);
   accounts->mistakes_ = std::move(file->mistakes);
   return accounts;
@@ -266,6 +286,7 @@ void Accounts::reload() {
   }
   Users& users = file->users;
   spdlog::info("--users {} was read again: {} users", path_, users.size());
+  digest_ = digest_of(users);
   mistakes_ = std::move(file->mistakes);
   for (const std::string& mistake : mistakes_) spdlog::warn("{}", mistake);
   const std::lock_guard lock(mutex_);

@@ -35,6 +35,10 @@ struct UsersFile {
 // The password can be a list of two. The error names the line, or each user that is wrong.
 std::expected<UsersFile, std::string> parse_users(std::string_view toml);
 
+// Tells the users of two daemons apart, and is never 0. Of a password's hash only the salt goes
+// into it, which is new with each password, so it is of no use for testing a guess.
+uint64_t digest_of(const Users& users);
+
 class Accounts {
  public:
   // The error names the file.
@@ -53,6 +57,8 @@ class Accounts {
   void reload();
   // As in UsersFile, of the users in force; each names the file. For the thread that reloads.
   const std::vector<std::string>& mistakes() const { return mistakes_; }
+  // Of the users in force. For the thread that reloads.
+  uint64_t digest() const { return digest_; }
   // When this has changed, call renewed() for every user that is in use.
   uint64_t times_read() const { return times_read_; }
   // The user as it is now; null if it is gone, or no longer has this password.
@@ -82,6 +88,7 @@ class Accounts {
   Mark secret_{};  // of this process
   FileWatch file_;
   std::vector<std::string> mistakes_;
+  uint64_t digest_ = 0;
 
   std::atomic<uint64_t> times_read_ = 0;
   std::mutex checking_;

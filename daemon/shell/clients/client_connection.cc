@@ -57,7 +57,8 @@ resp::SessionInfo session_info(uint32_t id, const Address& remote, const Address
           std::bind_front(&ClientConnection::Owner::has_client, &owner),
           server.client_id_base,
           server.syncs_each_write,
-          server.monitor_feed};
+          server.monitor_feed,
+          server.denial};
 }
 
 }  // namespace

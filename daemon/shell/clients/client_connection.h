@@ -37,6 +37,7 @@ struct ServerFacts {
   uint64_t client_id_base = 0;
   bool syncs_each_write = true;
   resp::MonitorFeed* monitor_feed = nullptr;
+  std::string denial{};
 };
 
 class ClientConnection : private resp::SessionEnv {

@@ -37,6 +37,9 @@ class ClientPool {
   // In this order: a thread counts a client as connected before it no longer counts as arriving.
   bool has_clients() const { return totals_.arriving > 0 || totals_.connected > 0; }
 
+  // While this is set, each client gets an error that says why, and is closed.
+  void set_denied(bool is_denied) { totals_.is_denied = is_denied; }
+
   void on_reply(node::RequestId id, node::Reply&& reply);
   // Writes ready output, or passes it on. Call once per turn of the loop.
   void flush();

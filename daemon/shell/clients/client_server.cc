@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include "daemon/node/base/interface/condition_table.h"
 #include "daemon/resp/client_list.h"
 #include "daemon/shell/socket_address.h"
 #include "daemon/shell/socket_options.h"
@@ -67,6 +68,7 @@ ClientServer::ClientServer(uv_loop_t* loop, ReadBuffer& buffer, const ClientLimi
 ClientServer::~ClientServer() = default;
 
 void ClientServer::add(UvHandle<uv_tcp_t> socket) {
+  follow_denial();
   if (totals_.connected >= limits_.clients_max) {
     ++stats_.refused;
     on_client_refused(remote_address(socket.get()).to_string(), "too many clients are connected");
@@ -86,8 +88,9 @@ void ClientServer::add(UvHandle<uv_tcp_t> socket) {
   if (access_.tls) {
     tls = std::make_unique<TlsChannel>(access_.tls->context(), TlsChannel::Side::kServer);
   }
+  const bool needs_user = access_.accounts != nullptr || !facts_.denial.empty();
   auto connection = std::make_unique<ClientConnection>(
-      std::move(socket), last_id_, facts_, access_.accounts != nullptr, std::move(tls), buffer_,
+      std::move(socket), last_id_, facts_, needs_user, std::move(tls), buffer_,
       static_cast<ClientConnection::Owner&>(*this), budget_, stats_.by_command);
   if (!connection->start_reading()) return;
   ++stats_.accepted;
@@ -202,6 +205,7 @@ void ClientServer::serve(std::vector<uint32_t>& line) {
 }
 
 void ClientServer::flush() {
+  follow_denial();
   read_bytes_ = 0;
   handshakes_.end_turn();
   serve(dirty_);
@@ -396,6 +400,17 @@ void ClientServer::renew_users() {
     resp::UserPtr renewed = user ? access_.accounts->renewed(*user) : nullptr;
     const bool is_gone = user && (!renewed || !at->second->set_user(std::move(renewed)));
     at = is_gone ? end(at) : std::next(at);
+  }
+}
+
+void ClientServer::follow_denial() {
+  const bool is_denied = totals_.is_denied;
+  const bool was_denied = !facts_.denial.empty();
+  if (is_denied == was_denied) return;
+  facts_.denial = is_denied ? std::string("DENIED ") + node::kLacksUsersWords : "";
+  for (const auto& [id, connection] : connections_) {
+    connection->cancel_blocked();
+    connection->stop(ClientStop::kFinish);
   }
 }
 

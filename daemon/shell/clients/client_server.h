@@ -75,6 +75,7 @@ struct ClientTotals {
   std::atomic<size_t> held_bytes = 0;    // as last counted
   std::atomic<size_t> buffer_bytes = 0;  // of those, without a permit, and in no backlog
   std::atomic<size_t> backlog_bytes = 0;
+  std::atomic<bool> is_denied = false;  // as node::Node::denies_clients()
   LoginQueue logins;
   ClientDirectory directory;
   SharedSlowLog slow_log{resp::SlowLogSettings()};
@@ -158,6 +159,8 @@ class ClientServer : private ClientConnection::Owner {
   void on_login(uint32_t id, resp::UserPtr user);
   void note_failed_login(const std::string& remote, std::string_view why);
   void renew_users();
+  // When the daemon begins or ceases to deny clients, lets those go that it has.
+  void follow_denial();
   Connections::iterator end(Connections::iterator at);
   // A client that neither reads nor is read from would wait for ever. The longest backlog goes
   // first, which may make room for the others.
@@ -183,7 +186,7 @@ class ClientServer : private ClientConnection::Owner {
   ReadBuffer& buffer_;
   const ClientLimits limits_;
   const ClientAccess access_;
-  const ServerFacts facts_;
+  ServerFacts facts_;
   const unsigned servers_;
   const size_t strangers_max_;  // here; they never take more than half of the places
   ClientTotals& totals_;

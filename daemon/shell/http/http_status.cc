@@ -35,9 +35,14 @@ HttpPage refusal_page(int code) {
   return {code, kPlain, "too many requests at once, try again\n"};
 }
 
+HttpPage denial_page(int code) {
+  return {code, kPlain, std::string(node::kLacksUsersWords) + "\n"};
+}
+
 HttpPage page_of(StatusBoard& board, std::string_view method, std::string_view path) {
   if (method != "GET" && method != "HEAD")
     return {405, kPlain, "only GET and HEAD are answered here\n"};
+  if (board.is_denied() && path != "/healthz") return denial_page(path == "/readyz" ? 503 : 403);
   // These pages show what the loop published last, which is old if it is stuck.
   const auto snapshot = board.snapshot();
   if (path == "/healthz" || path == "/readyz" || path == "/metrics" || path == "/traffic") {
@@ -55,6 +60,7 @@ HttpPage page_of(StatusBoard& board, std::string_view method, std::string_view p
   }
   if (path == "/status") {
     auto status = board.ask_status(kStatusWait);
+    if (board.is_denied()) return denial_page(403);  // the members' answers may have told of users
     if (!status) return {503, kPlain, status.error() + "\n"};
     return {200, "application/json", *std::move(status) + "\n"};
   }

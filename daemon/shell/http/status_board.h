@@ -3,6 +3,7 @@
 // which side calls it.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <expected>
@@ -48,6 +49,8 @@ class StatusBoard {
   void publish(const MetricsSnapshot& snapshot);
   // The loop: takes the requests since the last call.
   std::vector<Question> take_questions();
+  // The loop: tells what node::Node::denies_clients() says.
+  void set_denied(bool is_denied) { is_denied_ = is_denied; }
   // The loop, before it ends: releases all waiting threads and refuses new requests.
   void close();
 
@@ -55,6 +58,8 @@ class StatusBoard {
   std::shared_ptr<const MetricsSnapshot> snapshot() const;
   // HTTP: the loop has published within `age`.
   bool is_alive(std::chrono::steady_clock::duration age) const;
+  // HTTP: nothing but the probes may be answered.
+  bool is_denied() const { return is_denied_; }
   // HTTP: the last quarter of an hour, as TrafficHistory tells it.
   std::string traffic() const;
   // HTTP: the answer to TORC.STATUS.
@@ -62,6 +67,7 @@ class StatusBoard {
 
  private:
   const std::function<void()> wake_;
+  std::atomic<bool> is_denied_ = false;
   mutable std::mutex mutex_;
   std::shared_ptr<const MetricsSnapshot> snapshot_;
   std::chrono::steady_clock::time_point published_at_;

@@ -212,6 +212,15 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .impairs = "clients refuse the daemon while it is invalid",
      .advice =
          "on {member}: replace the files of `--tls-cert` and `--tls-key`; no restart is needed"},
+    {.condition = Condition::kUsersDiffer,
+     .id = "users_differ",
+     .severity = Severity::kWarning,
+     .rises = "a daemon runs without users in a cluster that has them, or the users of two daemons "
+              "have differed for 5 min",
+     .impairs = "logins and rights depend on the daemon; one without users serves no clients, and "
+                "is not ready",
+     .advice = "give all daemons the same `--users` file; one that was started without the flag "
+               "needs a restart"},
     {.condition = Condition::kNextStartFails,
      .id = "next_start_fails",
      .severity = Severity::kWarning,
@@ -344,6 +353,10 @@ constexpr std::array<SymptomRow, kSymptomCount> kSymptomRows{{
      "the last requests through this daemon have all timed out"},
     {Symptom::kTooManyClients, Condition::kClientsFull, kClientsRefused, kClientsRefused},
     {Symptom::kCertificateDates, Condition::kCertificateInvalid, "{detail}"},
+    {Symptom::kLacksUsers, Condition::kUsersDiffer,
+     "this daemon serves no clients, since it runs without --users, unlike {names}"},
+    {Symptom::kOtherUsers, Condition::kUsersDiffer,
+     "the users of this daemon differ from those of {names}"},
     {Symptom::kStartFilesWrong, Condition::kNextStartFails,
      "the next start of this daemon would fail: {detail} (torcd --check, with the flags of this "
      "daemon, names every problem)"},

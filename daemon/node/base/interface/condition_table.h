@@ -51,6 +51,7 @@ enum class Condition : uint8_t {
   kRequestsTimeOut,
   kClientsFull,
   kCertificateInvalid,
+  kUsersDiffer,
   kNextStartFails,
   kOther,
 };
@@ -127,6 +128,8 @@ enum class Symptom : uint8_t {
   kOnlyTimeouts,
   kTooManyClients,
   kCertificateDates,
+  kLacksUsers,
+  kOtherUsers,
   kStartFilesWrong,
 };
 constexpr size_t kSymptomCount = std::to_underlying(Symptom::kStartFilesWrong) + 1;
@@ -141,6 +144,9 @@ struct SymptomRow {
 // Words of the table that errors for clients have, too.
 inline constexpr const char* kStrayWords =
     "alone, and has met another cluster: is this the right data directory?";
+inline constexpr const char* kLacksUsersWords =
+    "this daemon runs without --users in a cluster that has users, so it serves no clients: start "
+    "it with the users file of the other daemons";
 inline constexpr const char* kNoClocksWords =
     "this daemon hears the clocks of too few members, so lifetimes and transactions can fail: "
     "are they down, is UDP blocked on the peer port, or does this machine stall?";

@@ -42,6 +42,8 @@ bool Runtime::send(const Address& to, Channel channel, pb::Envelope& message, Pe
   message.set_disk_mark(disk_.is_doubtful ? 0 : disk_mark.stored);
   message.set_disk_start(disk_mark.start);
   message.set_is_stalling(is_stalling);
+  if (tells_of_users(message) && member_with_users)
+    message.set_member_with_users(member_with_users->value);
   const size_t bytes = payload_of(message).bytes;
   if (is_large(bytes)) {
     parcels.offer(to, message, std::move(permit));

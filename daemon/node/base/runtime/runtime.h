@@ -51,6 +51,13 @@ struct Outcomes {
   bool has_quorum_timeout = false;  // of a request that needs no more than a majority
 };
 
+// Whether the message says if the cluster has users. These are the first that a daemon gets after a
+// start or as it joins, and those that members exchange all the time.
+inline bool tells_of_users(const pb::Envelope& message) {
+  return message.has_topology() || message.has_join_refused() || message.has_disk_answer() ||
+         message.has_push_pull() || message.has_stream_probe();
+}
+
 using StorageOp = decltype(storage::StorageRequest::op);
 
 class Runtime {
@@ -104,6 +111,9 @@ class Runtime {
   Channel stream_for(size_t payload_bytes) const;
   Parcels parcels{*this};
   bool is_stalling = false;  // this daemon; each message tells it. Kept by the StallWatch.
+  // What messages tell of users, as in their .proto files. Kept by the LoginGuard.
+  std::optional<uint64_t> users_digest{};
+  std::optional<NodeId> member_with_users{};
   // When the streams to members last broke or were refused. Kept by the Links.
   std::map<NodeId, Instant> streams_lost_at{};
   // Whether its stream broke within the last second, so that no answer is likely.

@@ -17,7 +17,7 @@ struct StateBench : Bench {
   // Starts on a directory that holds these values of identity, restarts, topology, hlc_ceiling,
   // agreement, expiry_floor, closed, copy_ready; the last ones may be left out.
   bool start(Stored stored) {
-    stored.resize(11);
+    stored.resize(DurableState::names().size());
     state.start();
     return is_ready_by({take_request().tag, Status(), storage::ReadMetaResult{std::move(stored)}});
   }
@@ -36,9 +36,10 @@ TEST_CASE("durable state: an empty directory gets a node id, durable before the 
   const auto read = std::get<storage::ReadMeta>(bench.env.submitted.at(0).op);
   CHECK(read.names == std::vector<std::string>{"identity", "restarts", "topology", "hlc_ceiling",
                                                "agreement", "expiry_floor", "closed", "copy_ready",
-                                               "majority_floor", "addresses", "tags"});
+                                               "majority_floor", "addresses", "tags",
+                                               "members_with_users"});
   CHECK(!bench.is_ready_by(
-      {bench.take_request().tag, Status(), storage::ReadMetaResult{Stored(11)}}));
+      {bench.take_request().tag, Status(), storage::ReadMetaResult{Stored(read.names.size())}}));
 
   REQUIRE(bench.env.submitted.size() == 1);
   const auto write = std::get<storage::WriteMeta>(bench.env.submitted[0].op);
