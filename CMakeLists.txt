@@ -16,7 +16,8 @@ if(PROJECT_IS_TOP_LEVEL)
   if(NOT CMAKE_BUILD_TYPE)
     set(CMAKE_BUILD_TYPE RelWithDebInfo)
   endif()
-  set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1")
+  # With assertions, and with the names of functions. Line numbers take longer to build: -DCMAKE_CXX_FLAGS=-g1 adds them.
+  set(CMAKE_CXX_FLAGS_RELWITHDEBINFO -O2)
 endif()
 
 option(TORC_PROGRAMS "The programs and their tests, besides torc::membership and torc::placement" ${PROJECT_IS_TOP_LEVEL})

@@ -1,6 +1,10 @@
 # torc_tests holds every doctest case; NAME_tests (not built by default) holds one folder's, and links
 # only what that folder may use.
 
+add_library(torc_test_main OBJECT main.cc)
+torc_unit(torc_test_main)
+target_compile_options(torc_test_main PRIVATE ${options_COLD})
+
 set(test_libraries)
 function(torc_tests folder)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${folder}/*.cc)
@@ -9,11 +13,13 @@ function(torc_tests folder)
     return()
   endif()
   add_library(${folder}_cases OBJECT ${sources})
-  torc_unit(${folder}_cases TEST)
+  torc_unit(${folder}_cases COLD)
+  # An assertion is then one call, without a lambda and a try block of its own. An exception still fails its case.
+  target_compile_definitions(${folder}_cases PRIVATE DOCTEST_CONFIG_SUPER_FAST_ASSERTS)
   target_link_libraries(${folder}_cases PUBLIC ${ARGN} doctest::doctest ${RAPIDCHECK})
   # Each file has a namespace of its own, so any of them can share a unit. All at once would take too much memory.
   set_target_properties(${folder}_cases PROPERTIES UNITY_BUILD_BATCH_SIZE 42)
-  add_executable(${folder}_tests EXCLUDE_FROM_ALL main.cc)
+  add_executable(${folder}_tests EXCLUDE_FROM_ALL $<TARGET_OBJECTS:torc_test_main>)
   target_link_libraries(${folder}_tests PRIVATE torc_flags ${folder}_cases)
   set(test_libraries ${test_libraries} ${folder}_cases PARENT_SCOPE)
 endfunction()
@@ -21,7 +27,7 @@ endfunction()
 # The simulator: whole clusters of Node under one virtual clock.
 file(GLOB sim_sources CONFIGURE_DEPENDS sim/*.cc)
 list(FILTER sim_sources EXCLUDE REGEX "_(main|test)\\.cc$")
-torc_library(torc_simulator SOURCES ${sim_sources} LINK torc_resp)
+torc_library(torc_simulator WARM SOURCES ${sim_sources} LINK torc_resp)
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/sim/sim_main.cc)
   add_executable(torc_sim sim/sim_main.cc)
   torc_unit(torc_sim COLD)
@@ -31,7 +37,7 @@ endif()
 # Liveness alone: thousands of bare Gossips and the experiments on them.
 file(GLOB gossip_sim_sources CONFIGURE_DEPENDS gossip_sim/*.cc)
 list(FILTER gossip_sim_sources EXCLUDE REGEX "_main\\.cc$")
-torc_library(torc_gossip_simulator SOURCES ${gossip_sim_sources} LINK torc_simulator)
+torc_library(torc_gossip_simulator WARM SOURCES ${gossip_sim_sources} LINK torc_simulator)
 add_executable(torc_gossip_sim gossip_sim/gossip_sim_main.cc)
 torc_unit(torc_gossip_sim COLD)
 target_link_libraries(torc_gossip_sim PRIVATE torc_gossip_simulator CLI11::CLI11)
@@ -41,7 +47,8 @@ torc_tests(membership torc_membership)
 add_executable(agreement_soak membership/agreement_soak_main.cc membership/agreement_figures.cc
                membership/agreement_machine.cc membership/agreement_world.cc
                membership/agreement_world_changes.cc)
-target_link_libraries(agreement_soak PRIVATE torc_flags torc_membership)
+torc_unit(agreement_soak WARM)
+target_link_libraries(agreement_soak PRIVATE torc_membership)
 torc_tests(placement torc_placement)
 torc_tests(storage torc_storage torc_rocks)
 torc_tests(daemon torc_start torc_ctl)
@@ -50,7 +57,7 @@ set_source_files_properties(daemon/main/config_test.cc daemon/node/base/conditio
                             PROPERTIES COMPILE_DEFINITIONS TORC_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 torc_tests(scenarios torc_resp torc_simulator torc_gossip_simulator torc_ctl)
 
-add_executable(torc_tests main.cc)
+add_executable(torc_tests $<TARGET_OBJECTS:torc_test_main>)
 target_link_libraries(torc_tests PRIVATE torc_flags ${test_libraries})
 
 # For scripts/lint and editors; install_test builds it as another project would.
@@ -77,6 +84,7 @@ add_executable(load_bench EXCLUDE_FROM_ALL bench/load_bench.cc)
 target_link_libraries(load_bench PRIVATE torc_flags torc_shell PkgConfig::HIREDIS)
 add_executable(hot_path EXCLUDE_FROM_ALL bench/hot_path.cc)
 torc_unit(hot_path)
+torc_link_hot_first(hot_path)
 target_link_libraries(hot_path PRIVATE torc_resp torc_rocks)
 if(NOT TORC_ASAN AND NOT TORC_TSAN)
   target_link_libraries(hot_path PRIVATE PkgConfig::JEMALLOC)  # as torcd

@@ -7,7 +7,8 @@ if(PROJECT_IS_TOP_LEVEL)
     if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
       set(compiler_type CCACHE_COMPILERTYPE=gcc)
     endif()
-    set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1
+    # In its depend mode, a miss does not run the preprocessor a second time.
+    set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1
                                         CCACHE_SLOPPINESS=pch_defines,time_macros ${compiler_type} ${CCACHE})
   endif()
   # No object names the checkout, so all checkouts and worktrees share one cache.
@@ -52,14 +53,6 @@ target_link_options(torc_flags INTERFACE ${TORC_RUNTIME_LINK_OPTIONS})
 target_include_directories(torc_flags INTERFACE ${PROJECT_SOURCE_DIR})
 target_include_directories(torc_flags SYSTEM INTERFACE ${PROJECT_BINARY_DIR}/gen ${UTF8CPP_INCLUDE_DIR})
 
-# For code whose speed matters less than that of its build. A sanitizer's report needs the line numbers.
-set(cold_options $<$<CONFIG:RelWithDebInfo>:-O1>)
-set(test_options $<$<CONFIG:RelWithDebInfo>:-Og>)
-if(NOT TORC_ASAN AND NOT TORC_TSAN)
-  list(APPEND cold_options $<$<CONFIG:RelWithDebInfo>:-g0>)
-  list(APPEND test_options $<$<CONFIG:RelWithDebInfo>:-g0>)
-endif()
-
 if(TORC_ASAN)
   add_compile_options(-fsanitize=address,undefined -fno-sanitize-recover=undefined
                       -fno-omit-frame-pointer)
@@ -68,37 +61,41 @@ if(TORC_ASAN)
 endif()
 if(TORC_TSAN)
   add_compile_options(-fsanitize=thread -fno-omit-frame-pointer)
+  set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O1 -g1")
   add_link_options(-fsanitize=thread)
 endif()
 
-# torc_unit(TARGET [COLD|HOT|TEST]): gives it the project's flags. In a unity build its sources are one translation unit, since
-# each unit pays anew for headers and templates: about as much as for 2,000 lines of our own. So file-local names must
+# The levels of optimization, of which a unit may name one. Under a sanitizer all units are alike.
+#   HOT    The sources that the profiles of hot_path_test name. GCC would stop inlining when a unit has grown by a share
+#          of its size, long before it is through the path of a request.
+#   WARM   Other code that runs for each key or request. It compiles in half the time of HOT.
+#   COLD   Code that runs once for a start, a member or an operator's command, and test cases.
+if(NOT TORC_ASAN AND NOT TORC_TSAN)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_BUILD_TYPE MATCHES "^Rel")
+    set(options_HOT --param=inline-unit-growth=200 --param=max-inline-insns-auto=40 --param=max-inline-insns-single=200
+                    -fno-plt)
+  endif()
+  set(options_WARM $<$<CONFIG:RelWithDebInfo>:-O1>)
+  set(options_COLD $<$<CONFIG:RelWithDebInfo>:-Og>)
+  # Generated messages do without the checks of their own invariants.
+  set(options_protobuf ${options_WARM} $<$<CONFIG:RelWithDebInfo>:-DNDEBUG>)
+endif()
+
+# torc_unit(TARGET [HOT|WARM|COLD]): gives it the project's flags. In a unity build its sources are one translation unit,
+# since each unit pays anew for headers and templates: about as much as for 2,000 lines of our own. So file-local names must
 # differ within a target. Each source still includes what it uses: the preset debug compiles them one by one.
-# COLD is for code that runs once for a start, a member or an operator's command, and not for each key.
-# TEST is for test cases: they compile in half the time of COLD.
-# HOT is for the path of each request. GCC stops inlining when a unit has grown by a share of its size, long before it
-# is through that path; and precompiled headers would bring their own limits along.
+# A unit without a level has the options of the build type, and no precompiled headers.
 function(torc_unit target)
-  cmake_parse_arguments(ARG "COLD;HOT;TEST" "" "" ${ARGN})
+  set(level ${ARGN})
   set_target_properties(${target} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
   target_link_libraries(${target} PRIVATE $<BUILD_INTERFACE:torc_flags>)
-  set(headers torc_headers)
-  if(ARG_COLD)
-    target_compile_options(${target} PRIVATE ${cold_options})
-    set(headers torc_cold_headers)
-  elseif(ARG_TEST)
-    target_compile_options(${target} PRIVATE ${test_options})
-    set(headers torc_test_headers)
-  endif()
-  if(ARG_HOT AND CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_BUILD_TYPE MATCHES "^Rel" AND NOT TORC_ASAN AND NOT TORC_TSAN)
-    target_compile_options(${target} PRIVATE --param=inline-unit-growth=200 --param=max-inline-insns-auto=40
-                                             --param=max-inline-insns-single=200)
-  elseif(TARGET ${headers} AND NOT target STREQUAL headers)
-    target_precompile_headers(${target} REUSE_FROM ${headers})
+  target_compile_options(${target} PRIVATE ${options_${level}})
+  if(headers_${level})
+    target_precompile_headers(${target} REUSE_FROM ${headers_${level}})
   endif()
 endfunction()
 
-# torc_library(NAME [COLD] SOURCES ... LINK ...): a static library of one unit.
+# torc_library(NAME [LEVEL] SOURCES ... LINK ...): a static library of one unit.
 function(torc_library name)
   cmake_parse_arguments(ARG "" "" "SOURCES;LINK" ${ARGN})
   add_library(${name} STATIC ${ARG_SOURCES})
@@ -106,14 +103,37 @@ function(torc_library name)
   target_link_libraries(${name} PUBLIC ${ARG_LINK})
 endfunction()
 
-# torc_part(LIBRARY NAME [COLD] SOURCES ... LINK ...): a further unit of that library, as the target LIBRARY_NAME. It
+# torc_part(LIBRARY NAME LEVEL SOURCES ... LINK ...): a further unit of that library, as the target LIBRARY_NAME. It
 # is linked before the library's own.
-function(torc_part library name)
+function(torc_part library name level)
   cmake_parse_arguments(ARG "" "" "SOURCES;LINK" ${ARGN})
   add_library(${library}_${name} OBJECT ${ARG_SOURCES})
-  torc_unit(${library}_${name} ${ARG_UNPARSED_ARGUMENTS})
+  torc_unit(${library}_${name} ${level})
   target_link_libraries(${library}_${name} PRIVATE ${ARG_LINK})
   target_link_libraries(${library} PRIVATE ${library}_${name})
+  if(level STREQUAL HOT)
+    set_property(GLOBAL APPEND PROPERTY torc_hot_objects $<TARGET_OBJECTS:${library}_${name}>)
+  endif()
+endfunction()
+
+# torc_take(TAKEN FROM PATTERN...): moves the sources that match a pattern from the list FROM into the new list TAKEN.
+function(torc_take taken from)
+  file(GLOB_RECURSE matches CONFIGURE_DEPENDS ${ARGN})
+  set(${taken})
+  foreach(source ${matches})
+    if(source IN_LIST ${from})
+      list(APPEND ${taken} ${source})
+      list(REMOVE_ITEM ${from} ${source})
+    endif()
+  endforeach()
+  return(PROPAGATE ${taken} ${from})
+endfunction()
+
+# torc_link_hot_first(PROGRAM): of a template that several units have, the linker takes the first copy. So a program that
+# serves requests names the HOT parts of its libraries before all others.
+function(torc_link_hot_first program)
+  get_property(objects GLOBAL PROPERTY torc_hot_objects)
+  target_sources(${program} PRIVATE ${objects})
 endfunction()
 
 # torc_public(FOLDER): other projects link torc_FOLDER as torc::FOLDER, and include "FOLDER/x.h".
@@ -125,11 +145,12 @@ function(torc_public folder)
   target_compile_features(torc_${folder} INTERFACE cxx_std_23)
 endfunction()
 
-# torc_protobuf(NAME PROTOS ... LINK ...): a library of generated messages; include "folder/x.pb.h".
+# torc_protobuf(NAME [HOT ...] PROTOS ... LINK ...): a library of generated messages; include "folder/x.pb.h". The files
+# behind HOT are units of their own, at -O2.
 function(torc_protobuf name)
-  cmake_parse_arguments(ARG "" "" "PROTOS;LINK" ${ARGN})
+  cmake_parse_arguments(ARG "" "" "HOT;PROTOS;LINK" ${ARGN})
   set(generated)
-  foreach(proto ${ARG_PROTOS})
+  foreach(proto ${ARG_HOT} ${ARG_PROTOS})
     file(RELATIVE_PATH rel ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/${proto})
     string(REPLACE ".proto" ".pb" stem ${rel})
     set(out ${PROJECT_BINARY_DIR}/gen/${stem})
@@ -141,11 +162,25 @@ function(torc_protobuf name)
       DEPENDS ${PROJECT_SOURCE_DIR}/${rel} protobuf::protoc
       COMMENT "protoc ${rel}")
     list(APPEND generated ${out}.cc ${out}.h)
+    if(proto IN_LIST ARG_HOT AND options_HOT)
+      set_source_files_properties(${out}.cc PROPERTIES COMPILE_OPTIONS -O2)
+    endif()
   endforeach()
   add_library(${name} STATIC ${generated})
-  set_target_properties(${name} PROPERTIES UNITY_BUILD OFF)  # protoc repeats its file-local names
+  # In one unit, the file-local names that protoc repeats must differ. They are known only for Debian's version.
+  if(Protobuf_VERSION VERSION_LESS 3.22)
+    set_target_properties(${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 0 UNITY_BUILD_UNIQUE_ID TORC_SOURCE_ID
+                          UNITY_BUILD_CODE_BEFORE_INCLUDE [[
+#include <google/protobuf/generated_message_reflection.h>
+#define TORC_PASTE(name, id) name##id
+#define TORC_LOCAL(name, id) TORC_PASTE(name, id)
+#define schemas TORC_LOCAL(schemas_, TORC_SOURCE_ID)
+#define file_default_instances TORC_LOCAL(default_instances_, TORC_SOURCE_ID)]])
+  else()
+    set_target_properties(${name} PROPERTIES UNITY_BUILD OFF)
+  endif()
   set_target_properties(${name} PROPERTIES CXX_STANDARD 17)  # all that it needs, with half of the headers
-  target_compile_options(${name} PRIVATE -g0)
+  target_compile_options(${name} PRIVATE -g0 ${options_protobuf})
   target_include_directories(${name} SYSTEM PUBLIC $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/gen>)
   target_link_libraries(${name} PUBLIC protobuf::libprotobuf ${ARG_LINK})
 endfunction()

@@ -1,5 +1,6 @@
 # libFuzzer targets, built with the preset `fuzz` only; scripts/fuzz builds and runs them.
-foreach(library torc_membership torc_membership_proto torc_node torc_node_values torc_node_requests torc_node_proto torc_rdb torc_resp torc_storage)
+foreach(library torc_membership torc_membership_proto torc_node torc_node_coordinator torc_node_requests torc_node_services
+                torc_node_values torc_node_proto torc_rdb torc_resp torc_resp_hot torc_storage torc_storage_hot)
   target_compile_options(${library} PRIVATE -fsanitize=fuzzer-no-link)
 endforeach()
 
