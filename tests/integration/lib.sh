@@ -28,7 +28,13 @@ free_base_port() {
 }
 base_port=${TORC_BASE_PORT:-$(free_base_port)}
 
-cluster() { "$root/scripts/cluster" "$1" --dir "$dir" --base-port "$base_port" "${@:2}"; }
+# A cluster with the default of 4096 partitions takes several times the CPU to start and to idle, so only a long run has
+# such clusters throughout. A test that needs them sets $partitions.
+cluster() {
+  local count=''
+  if [[ $1 == up ]] && ! is_long; then count=${partitions:-64}; fi
+  TORCD_PARTITIONS=$count "$root/scripts/cluster" "$1" --dir "$dir" --base-port "$base_port" "${@:2}"
+}
 # cli I ARGUMENTS...: redis-cli at daemon I. Never waits for ever.
 cli() { timeout 30 redis-cli -p "$((base_port + $1 - 1))" "${@:2}"; }
 torc() { "$build_dir/torc" -c "127.0.0.1:$base_port,127.0.0.1:$((base_port + 1)),127.0.0.1:$((base_port + 2))" "$@"; }
@@ -95,24 +101,24 @@ check_exit() {
   if [[ $code -eq $wanted ]]; then echo "ok: $words"; else fail "$words: wanted exit $wanted, got $code: ${output:0:500}"; fi
 }
 
-# eventually SECONDS COMMAND...: tries until it succeeds.
+# eventually SECONDS COMMAND...: tries until it succeeds. SECONDS is enough for an idle machine; a busy one gets three times
+# as long. The pauses grow, since a try often starts several programs.
 eventually() {
-  local end=$((SECONDS + $1))
+  local end=$((SECONDS + 3 * $1)) tenths=1
   shift
   until "$@" >/dev/null 2>&1; do
     ((SECONDS < end)) || { "$@"; return; }
-    sleep 0.2
+    sleep "0.$tenths"
+    ((tenths == 7)) || tenths=$((tenths + 1))
   done
 }
 
 # all_settled N: daemons 1..N each say that the cluster is settled with N alive, in one epoch with one digest.
 all_settled() {
-  local i views=""
-  for ((i = 1; i <= $1; i++)); do
-    views+=$("$build_dir/torc" -c "127.0.0.1:$((base_port + i - 1))" --json status |
-      jq -r --argjson n "$1" '"\(.settled) \([.members[] | select(.liveness == "alive")] | length == $n) \(.epoch) \(.digest)"')$'\n'
-  done
-  [[ $(sort -u <<<"${views%$'\n'}" | wc -l) -eq 1 && $views == "true true "* ]] || { echo "$views"; return 1; }
+  local i views
+  views=$(for ((i = 1; i <= $1; i++)); do "$build_dir/torc" -c "127.0.0.1:$((base_port + i - 1))" --json status || true; done |
+    jq -r --argjson n "$1" '"\(.settled) \([.members[] | select(.liveness == "alive")] | length == $n) \(.epoch) \(.digest)"')
+  [[ $(uniq -c <<<"$views") =~ ^\ *$1\ true\ true\ [0-9]+\ [0-9a-f]+$ ]] || { echo "$views"; return 1; }
 }
 
 # liveness_is I NAME WORD: what daemon I thinks of NAME.
@@ -134,7 +140,7 @@ rot_tables() {
     torc backup "rot$RANDOM" || return
     for table in "$dir/n$1"/data/*.sst; do printf damage | dd of="$table" bs=1 seek=10 conv=notrunc,nocreat status=none || true; done
     timeout 5 "$build_dir/torc" -c "127.0.0.1:$((base_port + $1 - 1))" repair || true
-    if eventually 15 has_met_it; then return; fi
+    if eventually 5 has_met_it; then return; fi
     cli "$1" SET "rot$try" "a key for the next table"
   done
   return 1

@@ -298,9 +298,9 @@ TEST_CASE_FIXTURE(Fixture, "storage queue: scans wait until somebody takes what 
 }
 
 TEST_CASE_FIXTURE(Fixture, "storage queue: reads that have waited too long are not run") {
-  const auto q = queue(
-      true,
-      {.batch_requests_max = 2, .queue_bytes_max = 6 * sizeof(StorageRequest), .wait_ms_max = 200});
+  const auto q = queue(true, {.batch_requests_max = 2,
+                              .queue_bytes_max = 6 * sizeof(StorageRequest),
+                              .wait_ms_max = 2000});
   for (int round = 0; round < 2; ++round) {  // what was refused takes no room any more
     std::vector<StorageRequest> requests{read(0, ""), read(1, ""),
                                          read(2, ""), read(3, ""),
@@ -308,7 +308,7 @@ TEST_CASE_FIXTURE(Fixture, "storage queue: reads that have waited too long are n
     engine.gate.shut();
     q->submit(requests);
     engine.gate.wait_until_somebody_is_stuck();
-    std::this_thread::sleep_for(std::chrono::milliseconds(250));
+    std::this_thread::sleep_for(std::chrono::milliseconds(2050));
     engine.gate.open();
     for (const StorageResult& result : loop.collect(*q, 6)) {
       CHECK(result.status.ok() == (result.tag < 2 || result.tag == 5));
@@ -317,13 +317,13 @@ TEST_CASE_FIXTURE(Fixture, "storage queue: reads that have waited too long are n
 }
 
 TEST_CASE_FIXTURE(Fixture, "storage queue: merges that have waited too long are not run either") {
-  const auto q = queue(true, {.synced_batch_requests_max = 1, .wait_ms_max = 200});
+  const auto q = queue(true, {.synced_batch_requests_max = 1, .wait_ms_max = 2000});
   std::vector<StorageRequest> requests{
       merge(0, "a", 1), merge(1, "b", 1), {2, WriteMeta{{{"name", "v"}}}}};
   engine.gate.shut();
   q->submit(requests);
   engine.gate.wait_until_somebody_is_stuck();
-  std::this_thread::sleep_for(std::chrono::milliseconds(250));
+  std::this_thread::sleep_for(std::chrono::milliseconds(2050));
   engine.gate.open();
   for (const auto& result : loop.collect(*q, 3)) CHECK(result.status.ok() == (result.tag != 1));
 }
