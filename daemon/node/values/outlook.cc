@@ -76,6 +76,11 @@ Outlook del(const Arguments& /*arguments*/) {
   return {.replaces = true};
 }
 
+Outlook delex(const Arguments& arguments) {
+  if (arguments.size() == 2) return del(arguments);
+  return {.value = arguments.size() > 3 ? arguments[3] : std::string_view()};
+}
+
 Outlook exchange(const Arguments& arguments) {
   return {.value = arguments.size() > 2 ? arguments[2] : std::string_view(),
           .reveals = true,

@@ -42,6 +42,7 @@ Outlook bitfield(const Arguments& arguments);
 Outlook blocking_pop(const Arguments& arguments);
 Outlook brings_value(const Arguments& arguments);  // as its third word
 Outlook del(const Arguments& arguments);
+Outlook delex(const Arguments& arguments);
 Outlook exchange(const Arguments& arguments);
 Outlook expire(const Arguments& arguments);
 Outlook georadius(const Arguments& arguments);

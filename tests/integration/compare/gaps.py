@@ -5,6 +5,7 @@ from pathlib import Path
 
 import generator
 import known_differences
+import newer_commands
 import seed
 from connection import Connection
 
@@ -24,7 +25,7 @@ MANUAL = Path(__file__).resolve().parents[3] / "docs" / "COMMANDS.md"
 def commands_never_sent(torc_port):
     with closing(Connection(torc_port)) as torc:
         names = {name.decode().upper().partition("|")[0] for name in torc.ask("COMMAND", "LIST").texts()}
-    return sorted(name for name in names - generator.NAMES - seed.NAMES - EXEMPT if not name.startswith("TORC."))
+    return sorted(name for name in names - generator.NAMES - seed.NAMES - newer_commands.NAMES - EXEMPT if not name.startswith("TORC."))
 
 
 def sentences_not_in_manual():

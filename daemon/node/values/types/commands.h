@@ -9,6 +9,7 @@ namespace torc::node::commands {
 
 // string_commands.cc
 void append(Call& call);
+void delex(Call& call);
 void delifeq(Call& call);
 void get(Call& call);
 void getdel(Call& call);
@@ -148,6 +149,10 @@ void xtrim(Call& call);
 
 // stream_reads.cc
 void xread(Call& call);
+
+// stream_deletion.cc
+void xackdel(Call& call);
+void xdelex(Call& call);
 
 // stream_group_commands.cc
 void xack(Call& call);

@@ -209,6 +209,7 @@ bool Stream::erase_entry(StreamId id) {
   if (!find_entry(id)) return false;
   set(stream_keys::entry(id), std::nullopt);
   --head.length;
+  head.max_deleted_id = std::max(head.max_deleted_id, id);
   return true;
 }
 

@@ -61,7 +61,7 @@ class Stream : private StoredCollection {
   std::vector<std::optional<std::string_view>> fields_of(std::span<const StreamId> ids);
   // 0-0 if it has none.
   StreamId first_id();
-  // They keep the length in the head. REQUIRES of append(): the id is above all others.
+  // They keep the head up to date. REQUIRES of append(): the id is above all others.
   void append(StreamId id, const Elements& fields);
   bool erase_entry(StreamId id);
   void drop_oldest(size_t count);

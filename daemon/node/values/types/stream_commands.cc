@@ -153,12 +153,7 @@ void xdel(Call& call) {
   Stream stream(call, 1);
   if (!stream.exists()) return call.reply.integer(0);
   size_t count = 0;
-  for (size_t i = 2; i < call.size(); ++i) {
-    const StreamId id = id_at(call, i);
-    if (!stream.erase_entry(id)) continue;
-    stream.head.max_deleted_id = std::max(stream.head.max_deleted_id, id);
-    ++count;
-  }
+  for (size_t i = 2; i < call.size(); ++i) count += stream.erase_entry(id_at(call, i));
   call.show_count(count);
   stream.store();
   if (count > 0) call.notify(1);

@@ -37,6 +37,13 @@ bool has_string(Call& call, std::string_view expected) {
          call.exists(1);
 }
 
+void delete_if(Call& call, bool holds) {
+  call.reply.integer(holds ? 1 : 0);
+  if (!holds || call.is_void()) return;
+  call.put(1, {});
+  call.notify(1, "del");
+}
+
 // After its expiry is set, which may have ended it at once.
 void notify_set(Call& call, Key& key, const SetOptions& options) {
   call.notify(key, key.state.value ? "set" : "expired");
@@ -49,6 +56,7 @@ bool set_string(Call& call, const SetOptions& options) {
   if (options.condition == kAbsent && call.exists(1)) return false;
   if (options.condition == kPresent && !call.exists(1)) return false;
   if (options.condition == kEqual && !has_string(call, options.expected)) return false;
+  if (options.condition == kUnequal && has_string(call, options.expected)) return false;
   Key& key = call.key(1);
   if (key.state.type == ValueType::kCausal) call.fail(kOverwritesCausalKey);
   if (options.value.size() > kValueBytesMax) call.fail(kLargeValue);
@@ -155,11 +163,16 @@ void getdel(Call& call) {
 }
 
 void delifeq(Call& call) {
-  const bool is_equal = has_string(call, call[2]);
-  call.reply.integer(is_equal ? 1 : 0);
-  if (!is_equal) return;
-  call.put(1, {});
-  call.notify(1, "del");
+  delete_if(call, has_string(call, call[2]));
+}
+
+// Valkey demands a condition, and Redis does not.
+void delex(Call& call) {
+  if (call.size() == 2) return delete_if(call, call.exists(1));
+  if (call.size() != 4) return call.fail_arity();
+  if (call.is(2, "IFEQ")) return delete_if(call, has_string(call, call[3]));
+  if (!call.is(2, "IFNE")) return call.fail(kSyntaxError);
+  delete_if(call, !has_string(call, call[3]) && call.exists(1));
 }
 
 void getex(Call& call) {

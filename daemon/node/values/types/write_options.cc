@@ -32,17 +32,18 @@ struct ExpiryOption {
   }
 };
 
-// NX, XX or IFEQ and a value; as ExpiryOption::take().
+// NX, XX, or IFEQ or IFNE and a value; as ExpiryOption::take().
 bool take_condition(const Call& call, size_t& i, SetOptions& options) {
   using enum SetOptions::Condition;
   const auto condition = call.is(i, "NX")            ? kAbsent
                          : call.is(i, "XX")          ? kPresent
                          : call.is_option(i, "IFEQ") ? kEqual
+                         : call.is_option(i, "IFNE") ? kUnequal
                                                      : kAlways;
   if (condition == kAlways || (options.condition != kAlways && options.condition != condition))
     return false;
   options.condition = condition;
-  if (condition == kEqual) options.expected = call[++i];
+  if (condition == kEqual || condition == kUnequal) options.expected = call[++i];
   return true;
 }
 
@@ -51,7 +52,8 @@ SetOptions set_options_from(Call& call, size_t first) {
   SetOptions options;
   ExpiryOption expiry;
   for (size_t i = first; i < call.size() && !call.failed(); ++i) {
-    if ((call.is(i, "GET") || call.is(i, "IFEQ")) && !call.is(0, "SET")) call.fail(kSyntaxError);
+    const bool is_only_of_set = call.is(i, "GET") || call.is(i, "IFEQ") || call.is(i, "IFNE");
+    if (is_only_of_set && !call.is(0, "SET")) call.fail(kSyntaxError);
     if (call.is(i, "GET")) {
       options.answers_former = true;
     } else if (!take_condition(call, i, options) &&

@@ -11,11 +11,11 @@
 namespace torc::node::commands {
 
 struct SetOptions {
-  enum class Condition : uint8_t { kAlways, kAbsent, kPresent, kEqual };
+  enum class Condition : uint8_t { kAlways, kAbsent, kPresent, kEqual, kUnequal };
 
   std::string_view value{};
   Condition condition = Condition::kAlways;
-  std::string_view expected{};  // of kEqual
+  std::string_view expected{};  // of kEqual and kUnequal
   bool answers_former = false;
   bool keeps_expiry = false;
   Expiry expiry{};

@@ -130,6 +130,7 @@ constexpr std::array kStreamPatterns = std::to_array<const char*>({
     "XDEL x1 i i", "XGROUP CREATE x1 g 0", "XGROUP SETID x1 g i", "XGROUP DELCONSUMER x1 g u",
     "XREADGROUP GROUP g u STREAMS x1 >", "XREADGROUP GROUP g u COUNT c STREAMS x1 >",
     "XREADGROUP GROUP g u STREAMS x1 i", "XACK x1 g * i", "XCLAIM x1 g u 0 i i", "XPENDING x1 g",
+    "XDELEX x1 ACKED IDS 2 i i", "XDELEX x1 DELREF IDS 1 i", "XACKDEL x1 g ACKED IDS 3 i i i",
     "XPENDING x1 g - + 100 u", "XINFO STREAM x1 FULL COUNT 0", "XINFO GROUPS x1", "XRANGE x1 i +"});
 // clang-format on
 

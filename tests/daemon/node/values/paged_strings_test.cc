@@ -71,7 +71,7 @@ constexpr std::array kPatterns = std::to_array<const char*>({
     "BITOP AND k k k", "BITOP OR k k k k", "BITOP XOR k k k", "BITOP NOT k k", "GETSET k v",
     "GETDEL k", "GETEX k PXAT 5000", "PEXPIRETIME k", "SET k v GET", "SET k v IFEQ v", "DELIFEQ k v",
     "INCR k", "INCRBYFLOAT k 1", "TYPE k", "DUMP k", "COPY k k REPLACE", "RENAME k k", "LLEN k",
-    "PFCOUNT k", "SORT list BY nosort GET *"});
+    "SET k v IFNE v", "DELEX k IFNE v", "PFCOUNT k", "SORT list BY nosort GET *"});
 // clang-format on
 
 Words random_command(std::mt19937_64& random, size_t bytes) {
