@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string_view>
 
 #include "storage/records/record.h"
@@ -11,8 +12,13 @@ namespace torc::rdb {
 
 using storage::ValueType;
 
-// The first byte of a value, as far as Redis 6 and later write it.
-enum class Code : uint8_t {
+// These bits set the codes of Valkey, and of other forks, apart from those of Redis with the same
+// byte.
+constexpr uint16_t kOfValkey = 0x100;
+constexpr uint16_t kOfOtherFork = 0x200;
+
+// The kinds of values that Redis 6 and later write. The lower byte is the first one of the value.
+enum class Code : uint16_t {
   kString = 0,
   kList = 1,
   kSet = 2,
@@ -30,16 +36,35 @@ enum class Code : uint8_t {
   kStreamWithCounts = 19,
   kSetListpack = 20,
   kStreamWithActivity = 21,
-  kValkeyHashWithLifetimes = 22,
   kHashWithLifetimes = 24,
   kHashListpackWithLifetimes = 25,
   kStreamWithProducers = 26,
   kStreamWithReleases = 27,
   kArray = 28,
+  kHashListpackWithTemplate = 29,
+  kHashListpackWithTemplateId = 30,
+  kHashWithTemplate = 31,
+  kHashWithTemplateId = 32,
+  kBitmap = 33,
+  kSetListpackWithLifetimes = 34,
+  kSetWithLifetimes = 35,
+  kRateLimiter = 36,
+  kValkeyHashWithLifetimes = kOfValkey | 22,
+  kValkeyPathHash = kOfValkey | 23,
 };
+
+// Returns what the first byte of a value means in that version of the format. That may be none of
+// the named codes.
+Code code_in(uint8_t first, unsigned version);
 
 // What a file has in the place of a Code.
 enum class Opcode : uint8_t {
+  kEnterpriseRecency = 107,
+  kEnterpriseSlot = 121,
+  kNoEviction = 241,
+  kHashTemplate = 242,
+  kKeyMetadata = 243,
+  kValkeySlotImport = 243,
   kSlotSizes = 244,
   kFunctions = 245,
   kModuleData = 247,
@@ -67,6 +92,7 @@ struct Element {
   double score = 0;
   uint64_t expiry_ms = 0;  // of a field, since the Unix epoch; 0: never
 };
+using ElementVisitor = std::function<void(const Element&)>;
 
 // CRC-64/Jones. `before` is that of the bytes before these.
 uint64_t checksum_of(std::string_view bytes, uint64_t before = 0);

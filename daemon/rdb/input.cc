@@ -2,11 +2,22 @@
 
 #include <liblzf/lzf.h>
 
+#include <algorithm>
 #include <bit>
 
 #include "daemon/rdb/format.h"
 
 namespace torc::rdb {
+namespace {
+
+// Opcode::kEnd, and zeros in the place of the checksum.
+constexpr std::string_view kEndWithoutChecksum{"\xff\0\0\0\0\0\0\0\0", 9};
+
+std::string_view last_of(std::string_view bytes, size_t count) {
+  return bytes.substr(bytes.size() - std::min(count, bytes.size()));
+}
+
+}  // namespace
 
 void Input::fail(std::string_view why) {
   if (!failed()) error_ = why;
@@ -19,15 +30,25 @@ bool Input::is_allowed(size_t bytes) {
   return !failed();
 }
 
+void Input::take_next_block() {
+  last_bytes_ += last_of(block_, kEndWithoutChecksum.size());
+  last_bytes_ = std::string(last_of(last_bytes_, kEndWithoutChecksum.size()));
+  earlier_checksum_ = checksum();
+  earlier_bytes_ += std::exchange(taken_, 0);
+  block_ = source_();
+}
+
+// Bytes that end with their own checksum have the checksum zero. REQUIRES: all bytes were read.
+bool Input::has_met_end_of_file() const {
+  return last_bytes_ == kEndWithoutChecksum ||
+         (last_bytes_.starts_with(kEndWithoutChecksum.front()) && checksum() == 0);
+}
+
 std::string Input::up_to(size_t size) {
   std::string read;
   while (read.size() < size && !failed()) {
-    if (taken_ == block_.size()) {
-      earlier_checksum_ = checksum();
-      earlier_bytes_ += std::exchange(taken_, 0);
-      block_ = source_();
-      if (block_.empty()) break;
-    }
+    if (taken_ == block_.size()) take_next_block();
+    if (block_.empty()) break;
     const std::string_view part = block_.substr(taken_, size - read.size());
     read.append(part);
     taken_ += part.size();
@@ -38,7 +59,8 @@ std::string Input::up_to(size_t size) {
 std::string Input::bytes(size_t size) {
   std::string read = up_to(size);
   if (read.size() == size) return read;
-  fail("it ends too early");
+  fail(has_met_end_of_file() ? "it ends as a whole file does, but torc does not know its form"
+                             : kEndsTooEarly);
   return {};
 }
 

@@ -14,6 +14,8 @@
 
 namespace torc::rdb {
 
+constexpr const char* kEndsTooEarly = "it ends too early";
+
 class Input {
  public:
   // The next bytes, which last until the next call. None at the end.
@@ -54,6 +56,8 @@ class Input {
  private:
   uint64_t length_after(uint8_t first);
   std::string decompressed();
+  void take_next_block();
+  bool has_met_end_of_file() const;
 
   const Source source_;
   const Allowance allowance_;
@@ -61,6 +65,7 @@ class Input {
   size_t taken_ = 0;  // of the block
   uint64_t earlier_bytes_ = 0;
   uint64_t earlier_checksum_ = 0;
+  std::string last_bytes_;  // of the earlier blocks; as many as the end of a file has
   std::string error_;
 };
 

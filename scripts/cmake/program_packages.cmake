@@ -14,7 +14,7 @@ pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
 set_property(TARGET PkgConfig::HIREDIS PROPERTY INTERFACE_COMPILE_OPTIONS)
 pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
 pkg_check_modules(LUA REQUIRED IMPORTED_TARGET lua5.1 lua5.1-cjson lua5.1-bitop)
-pkg_check_modules(RDB_CODECS REQUIRED IMPORTED_TARGET liblzf libisal)
+pkg_check_modules(RDB_CODECS REQUIRED IMPORTED_TARGET liblzf libisal liblz4 libzstd)
 find_library(RAPIDCHECK rapidcheck REQUIRED)
 
 # RocksDB counts each comparison of keys in a thread-local variable, which a shared library has to look up: a fifth of the

@@ -150,12 +150,12 @@ void write_streams(const std::filesystem::path& directory) {
 
 void write_rdb_values(const std::filesystem::path& directory) {
   for (size_t i = 0; const std::string& value : rdb::sample_values()) {
-    std::string file(rdb::kFileHead);
+    std::string file = "REDIS00" + std::to_string(rdb::kSampleVersion);
     file += value.front();
     rdb::append_string(file, "key");
     file += value.substr(1) + '\xff' + std::string(8, '\0');
     save(directory, "file-" + std::to_string(++i), file);
-    save(directory, "value-" + std::to_string(i), '\x0e' + value);
+    save(directory, "value-" + std::to_string(i), static_cast<char>(rdb::kSampleVersion) + value);
   }
 }
 

@@ -21,12 +21,13 @@ void read_file(std::string_view bytes) {
     bytes.remove_prefix(block.size());
     return block;
   };
-  rdb::Input input(next_block, [](size_t) { return true; });
-  rdb::FileReader reader(input);
+  // A few bytes of a bitmap can stand for 512 MiB.
+  rdb::FileReader reader(next_block, [](size_t size) { return size <= 16 << 20; });
   while (const auto item = reader.next()) {
     rdb::StreamWriter stream;
     if (item->kind == rdb::FileItem::Kind::kKey)
-      rdb::read_value(input, item->code, [](const rdb::Element&) {}, stream);
+      rdb::read_value(
+          reader.input(), item->code, [](const rdb::Element&) {}, stream, reader.templates());
   }
 }
 

@@ -89,8 +89,8 @@ bool take_fields(std::string_view dumped, KeyContent& content) {
   if (!payload) return false;
   rdb::Input input(payload->value, [](size_t) { return true; });
   input.version = payload->version;
-  const auto code = input.fixed<rdb::Code>();
-  if (rdb::type_of(code, input.version) != rdb::ValueType::kHash) return false;
+  const auto code = rdb::code_in(input.fixed<uint8_t>(), input.version);
+  if (rdb::type_of(code) != rdb::ValueType::kHash) return false;
   const auto add = [&content](const rdb::Element& field) {
     content.elements.emplace_back(field.name);
     content.elements.emplace_back(field.value);

@@ -9,6 +9,7 @@
 
 #include "daemon/ctl/transfer/progress.h"
 #include "daemon/ctl/transfer/stream_builder.h"
+#include "daemon/rdb/bitmap.h"
 #include "daemon/rdb/file_reader.h"
 #include "daemon/rdb/value_reader.h"
 #include "storage/types/collection.h"
@@ -23,14 +24,16 @@ class RdbImport {
       : file_(file), chosen_(database), is_check_(!sink), sink_(sink ? sink : drop) {}
 
   Outcome read() {
-    rdb::FileReader reader(input_);
     std::string place;
     while (given_ && place.empty()) {
-      const std::optional<rdb::FileItem> item = reader.next();
+      const std::optional<rdb::FileItem> item = reader_.next();
       if (!item) break;
       take(*item);
       if (input_.failed())
         place = ", " + key_text(item->name, static_cast<uint32_t>(item->database));
+    }
+    if (!is_check_) {
+      for (const std::string& notice : reader_.notices()) print_notice(notice);
     }
     if (!given_ || !input_.failed()) return given_;
     return std::unexpected("byte " + std::to_string(input_.offset()) + place + ": " +
@@ -48,21 +51,27 @@ class RdbImport {
   }
 
   void take(const rdb::FileItem& item) {
-    if (item.kind == rdb::FileItem::Kind::kKey) return take_key(item);
     if (item.kind == rdb::FileItem::Kind::kFunctions) {
       given_ = sink_(library_piece(item.name));
-    } else if (!is_check_) {
-      print_notice("left out what the module " + item.name + " keeps beside keys");
+      return;
     }
-  }
-
-  void take_key(const rdb::FileItem& item) {
     if (chosen_ != 0 && item.database != 0 && item.database != chosen_)
       return input_.fail("the address names database " + std::to_string(chosen_));
-    const auto type = rdb::type_of(item.code, input_.version).value_or(rdb::ValueType::kString);
+    const auto type = rdb::type_of(item.code).value_or(rdb::ValueType::kString);
     const KeyPiece head{.database = std::max(chosen_, static_cast<uint32_t>(item.database)),
                         .key = item.name,
                         .type = std::string(storage::name_of(type))};
+    std::optional<long long> at_ms;
+    if (item.expires_at_ms) at_ms = std::max<int64_t>(*item.expires_at_ms, 1);
+    if (item.code == rdb::Code::kBitmap) {
+      take_bitmap(head, at_ms);
+    } else {
+      take_value(head, item.code, type, at_ms);
+    }
+  }
+
+  void take_value(const KeyPiece& head, rdb::Code code, rdb::ValueType type,
+                  std::optional<long long> at_ms) {
     PieceCutter cutter(head, sink_);
     std::string flaw = is_staging_key(head.key) ? kIsStagingKey : "";
     Words words;  // of the last element
@@ -72,12 +81,10 @@ class RdbImport {
       if (head.is_compound()) given_ = cutter.add_elements(words, {&element.expiry_ms, 1});
     };
     VisitedStream stream(head.key, cutter);
-    if (std::string why = rdb::read_value(input_, item.code, add, stream); !why.empty())
-      flaw = std::move(why);
+    std::string why = rdb::read_value(input_, code, add, stream, reader_.templates());
+    if (!why.empty()) flaw = std::move(why);
     if (given_) given_ = stream.outcome();
     if (!given_) return;
-    std::optional<long long> at_ms;
-    if (item.expires_at_ms) at_ms = std::max<int64_t>(*item.expires_at_ms, 1);
     if (input_.failed()) {
       given_ = cutter.abandon();
     } else if (!flaw.empty()) {
@@ -86,6 +93,29 @@ class RdbImport {
       given_ = head.is_compound() ? cutter.finish(at_ms)
                                   : give_key(head, std::move(words), at_ms, sink_);
     }
+  }
+
+  // A few bytes of a bitmap can stand for 512 MiB, so a large one is never unpacked as a whole.
+  void take_bitmap(KeyPiece head, std::optional<long long> at_ms) {
+    const rdb::Bitmap bitmap(input_);
+    if (input_.failed()) return;
+    const std::string flaw = is_staging_key(head.key) ? kIsStagingKey : bitmap.flaw();
+    if (!flaw.empty()) {
+      given_ = PieceCutter(std::move(head), sink_).abandon(flaw);
+      return;
+    }
+    if (bitmap.size() <= kPieceBytesMax) {
+      Words value = {bitmap.to_string()};
+      if (!input_.failed()) given_ = give_key(std::move(head), std::move(value), at_ms, sink_);
+      return;
+    }
+    head.is_in_parts = true;
+    PieceCutter cutter(std::move(head), sink_);
+    bitmap.visit_parts([&](size_t offset, std::string_view bytes) {
+      if (given_) given_ = cutter.add_bytes(offset, bytes);
+    });
+    if (given_ && !input_.failed()) given_ = cutter.end_string(bitmap.size());
+    if (given_) given_ = input_.failed() ? cutter.abandon() : cutter.finish(at_ms);
   }
 
   static Words words_of(rdb::ValueType type, const rdb::Element& element) {
@@ -103,7 +133,9 @@ class RdbImport {
   const KeySink sink_;
   Outcome given_;  // the first failure of the sink
   std::string block_ = std::string(64 << 10, '\0');
-  rdb::Input input_{[this] { return next_block(); }, [this](size_t) { return given_.has_value(); }};
+  rdb::FileReader reader_{[this] { return next_block(); },
+                          [this](size_t) { return given_.has_value(); }};
+  rdb::Input& input_ = reader_.input();
 };
 
 }  // namespace

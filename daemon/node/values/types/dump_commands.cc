@@ -78,8 +78,8 @@ class Restorer final : public storage::StreamVisitor {
   void store(const rdb::Payload& payload) {
     rdb::Input input(payload.value, [this](size_t bytes) { return grow(unpacked_bytes_, bytes); });
     input.version = payload.version;
-    const auto code = input.fixed<rdb::Code>();
-    type_ = rdb::type_of(code, payload.version).value_or(type_);
+    const auto code = rdb::code_in(input.fixed<uint8_t>(), input.version);
+    type_ = rdb::type_of(code).value_or(type_);
     const std::string flaw =
         rdb::read_value(input, code, [this](const rdb::Element& one) { add(one); }, *this);
     if (input.failed()) return reject(input.error());

@@ -21,7 +21,7 @@ using namespace std::string_literals;
 constexpr const char* kOk = "+OK\r\n";
 
 std::string sealed(std::string value) {
-  rdb::seal_payload(value);
+  rdb::seal_payload(value, rdb::kSampleVersion);
   return value;
 }
 
@@ -76,6 +76,16 @@ TEST_CASE("restore: its options") {
   CHECK(one.key.state.expires_at_ms == 0);
   CHECK(one.run({"RESTORE", "k", "999", payload, "REPLACE", "ABSTTL"}) == kOk);
   CHECK_FALSE(one.key.state.value);
+}
+
+TEST_CASE("restore: a hash with a template and a bitmap become plain values") {
+  OneKey one;
+  CHECK(one.restore(rdb::value_of(Code::kHashWithTemplate, {"f", "g", "v", "w"}, "\1\2")) == kOk);
+  CHECK(sim::words_in(one.run({"HMGET", "k", "f", "g"})) == Words{"v", "w"});
+  const std::string bits_1_and_9 =
+      rdb::words_of({1, 0, 0, 0, 0, 0, 12346, 0, 1, 0, 0, 1, 16, 0, 1, 9});
+  CHECK(one.restore(rdb::bitmap_of(3, bits_1_and_9)) == kOk);
+  CHECK(one.key.state.value == "\x40\x40\0"s);
 }
 
 TEST_CASE("dump: it needs the right to read, and RESTORE does not") {
@@ -150,6 +160,13 @@ TEST_CASE("restore: a small payload cannot take much memory or time") {
   OneKey one;
   CHECK(one.restore('\0' + compressed_zeros(65 << 20)).contains("TOOBIG the payload unpacks"));
   CHECK(OneKey().restore('\0' + compressed_zeros(17 << 20)) == kOk);
+
+  CHECK(one.restore(rdb::bitmap_of(65 << 20, std::string(8, '\0')))
+            .contains("TOOBIG the payload unpacks"));
+  std::string empty_names = "\x1f\1";
+  rdb::append_length(empty_names, 3 << 20);
+  CHECK(
+      one.restore(empty_names + std::string(3 << 20, '\0')).contains("TOOBIG the payload unpacks"));
 
   // Each entry repeats the long name of its node.
   rdb::ListpackWriter node;
