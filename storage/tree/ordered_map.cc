@@ -416,9 +416,13 @@ std::string OrderedMap::changed_root() {
 
 LayeredRoot OrderedMap::changed_layers() {
   constexpr size_t kRatio = 8;
+  // A larger layer is merged only with one of its size. Each merge leaves a block that is too small
+  // for the next, and the allocator keeps those for a while.
+  constexpr size_t kLargeLayerBytes = 16 << 20;
   size_t bytes = changed_bytes();
   const auto absorbs = [&](size_t older) {
-    return older <= root_.header.buffer_bytes + kRatio * bytes;
+    return older <=
+           root_.header.buffer_bytes + std::min(kRatio * bytes, std::max(bytes, kLargeLayerBytes));
   };
   size_t count = 0;  // of the layers that the new one replaces
   Layers below = layers_;
