@@ -87,6 +87,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   Impl(NodeConfig config, Env& env)
       : config_(std::move(config)), runtime_(env, config_, cluster_, time_, disk_) {
     replica_.on_page = std::bind_front(&Coordinator::on_page, &coordinator_);
+    coordinator_.context().count_receivers = std::bind_front(&Broker::count_receivers, &broker_);
   }
 
   void start() {

@@ -41,6 +41,7 @@ size_t plan_memory(size_t bytes, EventLoopConfig& loop, storage::StoreMemory& st
   clients.answer_bytes = std::min(clients.answer_bytes, share(4));
   clients.listing_bytes = std::min(clients.listing_bytes, share(14));
   loop.node.permit_bytes = std::min(loop.node.permit_bytes, share(2));
+  loop.node.run_bytes_max = std::min(loop.node.run_bytes_max, share(50));
   loop.node.offered_bytes_max = std::min(loop.node.offered_bytes_max, share(13));
   loop.node.replica_bytes_max = share(4);
   loop.node.transaction_keys_max =

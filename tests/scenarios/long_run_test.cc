@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "daemon/node/values/waiter.h"
@@ -32,6 +33,7 @@ struct RunStory : Story {
   using Answer = std::shared_ptr<std::string>;
 
   explicit RunStory(size_t nodes = 3) : Story(nodes) { form(); }
+  explicit RunStory(ClusterOptions options) : Story(std::move(options)) { form(); }
 
   std::string eval(size_t i, const std::string& script, const Words& keys = {}) {
     return heard_of(call(i, request_on(keys, {script_step(script, keys)})));
@@ -133,13 +135,42 @@ TEST_CASE("long runs: a short script passes more long ones than may pause, and a
 TEST_CASE("long runs: scripts with much memory run one after the other") {
   RunStory story;
   story.node(0).disk().config().script_time = seconds(1);
-  const std::string script = "local s = ('x'):rep(1e3):rep(5e3)" + kTurns + "return #s";
+  const std::string script = "local s = ('x'):rep(1e3):rep(3e4)" + kTurns + "return #s";
   const auto first = story.begin(0, script, {"a"});
   const auto second = story.begin(0, script, {"b"});
   story.run_until([&] { return !first->empty() || !second->empty(); }, seconds(60));
   story.run_for(seconds(2));
-  CHECK(*first + *second == "5000000");
+  CHECK(*first + *second == "30000000");
   CHECK(story.await(first) == story.await(second));
+}
+
+TEST_CASE("long runs: a script that pauses with many pages holds up no large read of another key") {
+  RunStory story(ClusterOptions{.permit_bytes = 2 << 20, .page_cache_bytes = 0});
+  for (const char* const key : {"own", "other"})
+    story.eval(0, "for i = 1, 60 do redis.call('RPUSH', KEYS[1], ('x'):rep(2e4)) end", {key});
+  story.run_for(seconds(1));
+  // The script takes some twenty turns after it has its pages, and a few before.
+  story.node(1).disk().config().script_time = seconds(2);
+  const auto slow =
+      story.begin(1, "redis.call('LPOS', 'own', 'none') for _ = 1, 2e7 do end return 1", {"own"});
+  story.run_for(seconds(25));
+  CHECK(heard_of(story.call(1, request_on({"other"}, {call_step({"LPOS", "other", "none"})}))) ==
+        "nil");
+  CHECK(slow->empty());
+  CHECK(story.await(slow) == "1");
+}
+
+TEST_CASE("long runs: a script that follows a chain of keys gives up its locks after 30 s") {
+  RunStory story(6);
+  story.eval(0, "for i = 1, 4000 do redis.call('SET', i, i + 1) end");
+  story.run_for(seconds(1));
+  // The reads are quick enough to renew the deadline, and half of the keys need one.
+  story.network().config().stream_delay = milliseconds(10);
+  const auto end = story.begin(
+      1, "redis.call('SET', 'k', 1) local at = 1 while at do at = redis.call('GET', at) end",
+      {"k"});
+  CHECK(story.await(end).contains("take more than 30 s"));
+  CHECK(story.read(2, "k") == "(nothing)");
 }
 
 TEST_CASE("long runs: a runaway is too big however long it takes, and writes nothing") {
@@ -221,6 +252,26 @@ TEST_CASE("questions: RANDOMKEY, INFO and PUBSUB") {
   CHECK(story.eval(2, "redis.call('DEL', 'b')" + random) == "nil");
   CHECK(story.eval(0, "return redis.call('INFO', 'server')").contains("redis_version:"));
   CHECK(story.eval(0, "return redis.call('PUBSUB', 'NUMSUB', 'c')") == "c 0");
+}
+
+TEST_CASE("questions: PUBLISH in a script counts the receivers, in a short run and in a long one") {
+  using node::TopicKind;
+  RunStory story;
+  story.on_message = [](size_t, uint32_t, const node::MessageReply&) {};
+  const auto subscribe = [&](size_t i, TopicKind kind, const std::string& name) {
+    const auto verb = node::SubscribeRequest::Verb::kAdd;
+    story.call(i, node::SubscribeRequest{verb, kind, node::Protocol::kResp2, {name}}, 7);
+  };
+  subscribe(0, TopicKind::kChannel, "news");
+  subscribe(1, TopicKind::kPattern, "n*");
+  subscribe(2, TopicKind::kShardChannel, "news");
+  const std::string counts =
+      "return {redis.call('PUBLISH', 'news', 1), redis.call('SPUBLISH', 'news', 2), "
+      "redis.call('PUBLISH', 'other', 3), redis.call('PUBLISH', 'news', 4)}";
+  for (const Words& keys : {Words{}, Words{"a"}, Words{"a", "b"}}) {
+    CHECK(story.eval(0, counts, keys) == "2 1 0 2");
+    CHECK(story.eval(0, kTurns + counts, keys) == "2 1 0 2");
+  }
 }
 
 TEST_CASE("questions: a user hears only of its keys") {

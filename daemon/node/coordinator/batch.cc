@@ -120,6 +120,7 @@ void Batch::begin_look() {
 // other, and each gets further with every wait.
 Task<> Batch::ask() {
   stage_ = Stage::kAsking;
+  run_.memory = {};
   size_t asked = rows_.size();  // the rows before this one may have locks
   const auto begin = [&](Row& row) {
     if (busy_ != SIZE_MAX || row.is_asked) return;
@@ -191,6 +192,7 @@ Task<bool> Batch::run() {
   run_.rules = runtime_.config.rules;
   run_.limits = runtime_.config.tree;
   run_.keys_max = runtime_.config.transaction_keys_max;
+  run_.count_receivers = &context_.count_receivers;
   if (is_transaction_) run_.take_one_time(context_.expiry.now_ms());
   if (locks_keys()) {
     run_.own = OwnCopies(context_.cluster, runtime_.env);
@@ -282,6 +284,7 @@ bool Batch::judge_run() {
       } else if ((key.lacks_value && !key.base.is_whole()) ||
                  !rounds_.has_room_for(row, row.needed_room)) {
         if (row.granted != nullptr) *row.granted = std::move(key.base);
+        std::string().swap(key.record);  // it has no permit, and the next run makes it again
         rounds_.reopen(row);
       } else {
         continue;

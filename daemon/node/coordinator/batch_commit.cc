@@ -190,6 +190,7 @@ Task<> Batch::finish() {
   stage_ = Stage::kResolving;
   if (has_noticed_) co_await await_company();
   bool is_resolved = co_await resolve();
+  run_.memory = {};
   if (std::ranges::any_of(run_.keys, &KeyRun::is_intent)) is_resolved &= co_await resolve_passed();
   is_resolved ? answer_all() : fail(unresolved_error());
   if (is_resolved && has_committed_) co_await delete_decision();

@@ -534,6 +534,9 @@ bool Batch::has_room_for_keys(size_t keys, size_t bytes) {
                     " MiB of them"});
     return false;
   }
+  // A name is in memory several times, so long ones count as the keys that would take as much.
+  constexpr size_t kNameBytesPerKey = 256;
+  keys = std::clamp(bytes / kNameBytesPerKey, keys, keys_max);
   if (keys < Rounds::kOpenMax) return true;
   if (context_.transaction_keys - large_keys_ + keys > keys_max) {
     // The others end, so this is no try, and takes none of its time.

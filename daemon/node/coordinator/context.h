@@ -45,6 +45,9 @@ struct CoordinatorContext {
   // Runs a command of this room's own; `then` follows later.
   std::function<void(Command&&, InnerRequests::Then then)> run;
 
+  // As ReceiverCount in values/keyspace.h. The Node sets it.
+  std::function<int64_t(const pb::Publication&)> count_receivers{};
+
   Scheduler scheduler{};
   // By RoundId. These begin at random, so that a reply from before a restart matches none.
   SlotTable<OpenRow, 20, 63> open_rows{runtime.env.random()};

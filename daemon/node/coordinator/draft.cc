@@ -58,6 +58,7 @@ Keyspace run_steps(const pb::StepList& command, std::span<Key> keys, uint64_t pa
   keyspace.disk.admission = run.admission;
   keyspace.keys_max = run.keys_max;
   keyspace.guess = effort.guess ? &effort.guess : nullptr;
+  keyspace.count_receivers = run.count_receivers;
   keyspace.notified.classes = run.notified.classes;
   if (effort.waiter != nullptr) {
     // What is lacking outside of steps cannot be waited for, so the run is void already.

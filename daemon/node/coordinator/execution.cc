@@ -10,8 +10,10 @@
 namespace torc::node {
 namespace {
 
-// So many bytes of pages need no permit.
-constexpr size_t kFreePageBytes = 256 << 10;
+// A run needs no permit for so many bytes.
+constexpr size_t kFreeBytes = 256 << 10;
+// Nor does a script for so many, in its first turn or with a place, since these are few at a time.
+constexpr size_t kSmallScriptBytes = 4 << 20;
 // More at once would displace what other commands need from the cache.
 constexpr size_t kCachedPagesMax = 2048;
 constexpr size_t kCopiedBytesAtOnce = 4 << 20;
@@ -24,8 +26,8 @@ constexpr size_t kQuickFetchesMax = 128;
 constexpr Duration kLongJobTime = std::chrono::seconds(1);
 // Then a run goes to another thread, where it can wait for pages.
 constexpr uint32_t kVoidRunsMax = 8;
-// It holds its locks meanwhile, and the waiting takes none of a script's time.
-constexpr std::chrono::seconds kAnswerTimeMax{30};
+// For records and answers. A run holds its locks meanwhile, and uses none of a script's time.
+constexpr std::chrono::seconds kWaitingTimeMax{30};
 
 }  // namespace
 
@@ -40,6 +42,9 @@ Execution::~Execution() {
 }
 
 Task<Execution::End> Execution::go() {
+  has_script_ = std::ranges::any_of(commands_, [](const Command& command) {
+    return command.steps() != nullptr && has_script(*command.steps());
+  });
   bool takes_long = false;
   for (uint32_t void_runs = 1;
        end_ == End::kDone && (run_.need == Run::Need::kThread || run_.need == Run::Need::kPages);
@@ -56,13 +61,16 @@ Task<Execution::End> Execution::go() {
     }
   }
   place_ = {};
-  large_place_ = {};
   if (end_ != End::kDone || run_.need != Run::Need::kNothing || run_.error) co_return end_;
   Pages changed = pages_.take_changes();
   const bool caches = changed.size() <= kCachedPagesMax;
   co_await store(std::move(changed), caches, run_.admission != Admission::kAll);
   // Behind the other stores, since a checkpoint of this run may have made pages of the source.
   for (PageSet::TreeCopy& tree : pages_.take_copies()) co_await copy(std::move(tree));
+  // The record of a single key has a permit of its own.
+  size_t intent_bytes = 0;
+  for (const KeyRun& key : run_.keys) intent_bytes += key.is_intent ? key.record.size() : 0;
+  if (end_ == End::kDone && intent_bytes > kFreeBytes) run_.memory = std::move(memory_);
   co_return end_;
 }
 
@@ -70,8 +78,8 @@ Instant Execution::extended_until() const {
   const bool is_running = job_ != 0 && long_run_->has_begun;
   if (moved_bytes_ < kLargeWorkBytes && !is_running) return {};
   // A run ends by its limits, a question by its own, and a permit comes when other work has ended.
-  const bool is_going_on = job_ != 0 || awaits_answer_ || permit_.is_waiting() ||
-                           place_.is_waiting() || large_place_.is_waiting();
+  const bool is_going_on =
+      job_ != 0 || awaits_answer_ || memory_.is_waiting() || place_.is_waiting();
   return (is_going_on ? context_.runtime.now.at : moved_at_) +
          request_timeout(*context_.cluster.view);
 }
@@ -80,13 +88,10 @@ Instant Execution::extended_until() const {
 
 Task<> Execution::run_on_thread(bool may_repeat) {
   using Wish = LongRun::Wish;
-  Semaphore& places = context_.runtime.permits.scripts;
-  has_script_ = std::ranges::any_of(commands_, [](const Command& command) {
-    return command.steps() != nullptr && has_script(*command.steps());
-  });
+  const Semaphore& places = context_.runtime.permits.scripts;
   pages_.share(context_.page_cache);
   long_run_ = std::make_shared<LongRun>(commands_, std::move(run_), std::move(pages_));
-  long_run_->has_room = large_place_.bytes() != 0;  // from a run that was void
+  long_run_->room_bytes = std::max(room_bytes(), has_script_ ? kSmallScriptBytes : 0);
   co_await run_job(&LongRun::resume);
   while (end_ == End::kDone && long_run_->wish != Wish::kNothing) {
     // The first turn needs no place, so a short script never waits for long ones to end.
@@ -97,10 +102,11 @@ Task<> Execution::run_on_thread(bool may_repeat) {
       // It waits without a permit, so without its pages.
       if (must_begin_again && needs_place && end_ == End::kDone)
         long_run_->pages = PageSet(context_.page_cache.get(), long_run_->run.own);
-      if (needs_place && end_ == End::kDone) co_await take_place(places, place_);
+      if (needs_place && end_ == End::kDone) co_await take_place();
       if (must_begin_again) break;
     }
     co_await fulfil_wish();
+    long_run_->room_bytes = room_bytes();
     if (end_ == End::kDone) co_await run_job(&LongRun::resume);
   }
   if (end_ != End::kDone) co_return;
@@ -130,21 +136,38 @@ Task<> Execution::fulfil_wish() {
   if (wish == Wish::kPages) co_await fetch_wanted(long_run_->pages);
   if (wish == Wish::kRecord) co_await read_guess();
   if (wish == Wish::kAnswer) co_await answer_question();
+  if (wish == Wish::kReceivers)
+    long_run_->receivers = context_.count_receivers(*long_run_->publication);
   if (wish != Wish::kRoom) co_return;
-  co_await take_place(context_.runtime.permits.large_scripts, large_place_);
-  long_run_->has_room = true;
+  // Twice as much, as far as its semaphore has that, so that a growing run pauses only a few times.
+  const size_t bytes = long_run_->pages.bytes() + long_run_->wanted_bytes;
+  co_await reserve(std::max(bytes, std::min(2 * bytes, semaphore_for(bytes).limit())));
 }
 
-Task<> Execution::take_place(Semaphore& places, Permit& place) {
-  if (places.acquire(place, 1, connection_, [this] { signal_.raise(); })) co_return;
-  permit_ = {};  // the script that has the place may need it
+Task<> Execution::take_place() {
+  Semaphore& places = context_.runtime.permits.scripts;
+  const bool has_place = places.acquire(place_, 1, connection_, [this] { signal_.raise(); });
+  // A place covers a small script, so commands can have its permit. And the script that has the
+  // place may need the memory of one that waits.
+  if (!has_place || memory_.bytes() <= kSmallScriptBytes) memory_ = {};
+  if (has_place) co_return;
   note_progress(kLargeWorkBytes);
-  while (place.is_waiting()) co_await signal_;
+  while (place_.is_waiting()) co_await signal_;
   note_progress(0);
+}
+
+bool Execution::may_wait_longer() {
+  if (long_run_->run.waiting_time <= kWaitingTimeMax) return true;
+  fail({ErrorReply::kTooBig,
+        "its calls of KEYS, SCAN and their kin, and its reads of undeclared keys, take more than " +
+            std::to_string(kWaitingTimeMax.count()) + " s, and nothing is written"});
+  return false;
 }
 
 // It waits for no lock, since the batch checks the guess under its own.
 Task<> Execution::read_guess() {
+  if (!may_wait_longer()) co_return;
+  const Instant began = context_.runtime.now.at;
   Rounds rounds(context_);
   rounds.rows.emplace_back(context_.links, long_run_->key).payer = Row::Payer::kNobody;
   long_run_->record.clear();
@@ -157,17 +180,14 @@ Task<> Execution::read_guess() {
     rounds.close(row);
   };
   co_await rounds.each([&](Row& row) { rounds.ask(row); }, judge);
+  long_run_->run.waiting_time += context_.runtime.now.at - began;
 }
 
 Task<> Execution::answer_question() {
   // The answer would lack what the commands before it have written. Each then goes on alone.
   if (!long_run_->run.outcomes.empty())
     co_return fail({ErrorReply::kUnavailable, "nothing has happened: it has to run alone"});
-  if (answer_time_ > kAnswerTimeMax) {
-    co_return fail({ErrorReply::kTooBig, "its calls of KEYS, SCAN and their kin take more than " +
-                                             std::to_string(kAnswerTimeMax.count()) +
-                                             " s, and nothing is written"});
-  }
+  if (!may_wait_longer()) co_return;
   Runtime& runtime = context_.runtime;
   const Instant began = runtime.now.at;
   Reply& answer = long_run_->run.answers.back().reply;
@@ -182,16 +202,48 @@ Task<> Execution::answer_question() {
                       (*execution)->signal_.raise();
                     });
   for (awaits_answer_ = true; awaits_answer_;) co_await signal_;
-  answer_time_ += runtime.now.at - began;
+  long_run_->run.waiting_time += runtime.now.at - began;
   if (const auto* const error = std::get_if<ErrorReply>(&answer)) fail(*error);
+}
+
+// ---- Memory
+
+Task<> Execution::reserve(size_t bytes) {
+  Runtime& runtime = context_.runtime;
+  if (bytes <= room_bytes()) co_return;
+  if (bytes > runtime.config.run_bytes_max) {
+    co_return fail({ErrorReply::kTooBig, "it needs more than " +
+                                             std::to_string(runtime.config.run_bytes_max >> 20) +
+                                             " MiB of memory, and nothing is written"});
+  }
+  while (!memory_.acquire(runtime.permits, semaphore_for(bytes), bytes, connection_,
+                          [this] { signal_.raise(); })) {
+    note_progress(kLargeWorkBytes);
+    while (memory_.is_waiting()) co_await signal_;
+    note_progress(0);
+  }
+}
+
+// A large script may keep its permit for seconds, so it takes none that commands wait for.
+Semaphore& Execution::semaphore_for(size_t bytes) const {
+  Permits& permits = context_.runtime.permits;
+  return has_script_ && bytes > kSmallScriptBytes ? permits.script_runs : permits.runs;
+}
+
+size_t Execution::room_bytes() const {
+  return std::max(place_.bytes() != 0 ? kSmallScriptBytes : kFreeBytes,
+                  std::min(memory_.bytes(), context_.runtime.config.run_bytes_max));
+}
+
+size_t Execution::other_bytes() const {
+  return long_run_ != nullptr ? long_run_->footprint.bytes() : 0;
 }
 
 // ---- Pages
 
 Task<> Execution::fetch_wanted(PageSet& set) {
   Pages wanted = set.take_wanted();
-  fetched_bytes_ = set.bytes();
-  co_await fetch(wanted, set.bytes() + wanted.size() * context_.runtime.config.tree.page_bytes,
+  co_await fetch(wanted, set.bytes(), wanted.size() * context_.runtime.config.tree.page_bytes,
                  wanted.size() <= kCachedPagesMax);
   if (end_ != End::kDone) co_return;
   for (PageSet::Page& page : wanted) set.add(page.id, std::move(page.bytes));
@@ -202,10 +254,9 @@ Task<> Execution::copy(PageSet::TreeCopy tree) {
     const auto next = tree.walk.next(kCopiedBytesAtOnce);
     Pages pages;
     for (const storage::PageId& id : next.pages) pages.push_back({tree.from, id});
-    permit_ = {};  // others have a turn in between
+    memory_ = {};  // others have a turn in between
     pages_ = PageSet();
-    fetched_bytes_ = 0;
-    co_await fetch(pages, next.bytes, false);
+    co_await fetch(pages, 0, next.bytes, false);
     if (end_ != End::kDone) co_return;
     for (PageSet::Page& page : pages) {
       tree.walk.visit(*page.bytes);
@@ -219,27 +270,36 @@ Task<> Execution::copy(PageSet::TreeCopy tree) {
   end_ = End::kFailed;
 }
 
-Task<> Execution::fetch(Pages& pages, size_t bytes, bool caches) {
-  if (bytes > std::max(kFreePageBytes, permit_.bytes())) {
-    context_.runtime.permits.pages.acquire(permit_, bytes, connection_,
-                                           [this] { signal_.raise(); });
-    while (permit_.is_waiting()) co_await signal_;
-  }
+Task<> Execution::fetch(Pages& pages, size_t held_bytes, size_t likely_bytes, bool caches) {
+  if (pages.empty()) co_return;
+  co_await reserve(other_bytes() + held_bytes + likely_bytes);
   for (PageSet::Page& page : pages) {
     page.bytes = context_.page_cache->find(page.id);
     note_progress(page.bytes != nullptr ? page.bytes->size() : 0);
   }
+  const auto lacks = [&] {
+    return end_ == End::kDone && std::ranges::contains(pages, nullptr, &PageSet::Page::bytes);
+  };
   // Any owner may have a page, and one of a majority has.
-  const auto lacks = [&] { return std::ranges::contains(pages, nullptr, &PageSet::Page::bytes); };
-  if (lacks()) co_await read(pages, {Level::kOne}, caches);
-  if (lacks() && end_ == End::kDone) co_await read(pages, {}, caches);
-  if (lacks() && end_ == End::kDone) end_ = End::kOvertaken;
+  for (const Level level : {Level{Level::kOne}, Level{}}) {
+    while (lacks()) {
+      const size_t needed_bytes = co_await read(pages, held_bytes, level, caches);
+      if (needed_bytes == 0 || end_ != End::kDone) break;
+      co_await reserve(needed_bytes);
+    }
+  }
+  if (lacks()) end_ = End::kOvertaken;
 }
 
-Task<> Execution::read(Pages& pages, Level level, bool caches) {
+// An owner first sends only the head of a large page, so its size is known before it is fetched.
+Task<size_t> Execution::read(Pages& pages, size_t held_bytes, Level level, bool caches) {
   Rounds rounds(context_);
   rounds.terms = {.level = level, .needs_majority = false};
   add_rows(rounds, pages);
+  size_t page_bytes = held_bytes;
+  for (const PageSet::Page& page : pages) page_bytes += page.bytes ? page.bytes->size() : 0;
+  std::vector<size_t> counted_bytes(pages.size());
+  size_t needed_bytes = 0;
   const auto begin = [&](Row& row) {
     row.payer = Row::Payer::kNobody;
     if (pages[rounds.index_of(row)].bytes == nullptr) rounds.ask(row);
@@ -248,21 +308,27 @@ Task<> Execution::read(Pages& pages, Level level, bool caches) {
     if (news == News::kFailed) return fail(rounds, *row.error);
     if (news != News::kEnough) return rounds.close(row);
     const Copy& copy = row.copies.newest(row.round.compared());
-    if (!copy.is_whole()) return rounds.fetch(row, copy);
+    page_bytes += copy.bytes - std::exchange(counted_bytes[rounds.index_of(row)], copy.bytes);
+    if (page_bytes > kFetchedBytesMax) {
+      return fail(rounds, {ErrorReply::kTooBig, "it would read more than " +
+                                                    std::to_string(kFetchedBytesMax >> 20) +
+                                                    " MiB of elements: name fewer at once"});
+    }
+    if (!copy.is_whole()) {
+      if (other_bytes() + page_bytes <= room_bytes()) return rounds.fetch(row, copy);
+      needed_bytes = other_bytes() + page_bytes;
+      return rounds.close(row);
+    }
     PageSet::Page& page = pages[rounds.index_of(row)];
     page.bytes = page_in(copy.record, page.id);
     if (page.bytes != nullptr) {
       if (caches) context_.page_cache->add(page.id, page.bytes);
       note_progress(page.bytes->size());
-      fetched_bytes_ += page.bytes->size();
     }
     row.copies.clear();
     rounds.close(row);
-    if (fetched_bytes_ <= kFetchedBytesMax) return;
-    fail(rounds,
-         {ErrorReply::kTooBig, "it would read more than " + std::to_string(kFetchedBytesMax >> 20) +
-                                   " MiB of elements: name fewer at once"});
   });
+  co_return needed_bytes == 0 ? 0 : std::max(needed_bytes, other_bytes() + page_bytes);
 }
 
 // Under the ballot of their root, which is above those of all earlier checkpoints.

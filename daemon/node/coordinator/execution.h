@@ -1,6 +1,6 @@
 // Execution: repeats a short run until it has the pages that it needs, fetches what a long one
-// waits for, and then stores the pages that the run has made or copies. For a batch whose first run
-// was not enough.
+// waits for, and then stores the pages that the run has made or copies. It charges the memory of
+// all this to the daemon first. For a batch whose first run was not enough.
 #pragma once
 
 #include <cstdint>
@@ -49,14 +49,23 @@ class Execution {
   Task<> run_on_thread(bool may_repeat);
   Task<> run_job(void (LongRun::*function)());
   Task<> fulfil_wish();
-  Task<> take_place(Semaphore& places, Permit& place);
+  Task<> take_place();
+  // Fails the run if it has waited too long for records and answers.
+  bool may_wait_longer();
+  // Waits until the run may have so many bytes in all. Fails it if no run may.
+  Task<> reserve(size_t bytes);
+  Semaphore& semaphore_for(size_t bytes) const;
+  size_t room_bytes() const;
+  // What a long run has beside its pages.
+  size_t other_bytes() const;
   Task<> read_guess();
   Task<> answer_question();
   Task<> fetch_wanted(PageSet& set);
   Task<> copy(PageSet::TreeCopy tree);
-  // Fills in their bytes, under a permit for so many.
-  Task<> fetch(Pages& pages, size_t bytes, bool caches);
-  Task<> read(Pages& pages, Level level, bool caches);
+  // Fills in their bytes, which are likely so many. The run has `held_bytes` of other pages.
+  Task<> fetch(Pages& pages, size_t held_bytes, size_t likely_bytes, bool caches);
+  // Returns 0, or the bytes that the run needs in all for the large pages that it has left out.
+  Task<size_t> read(Pages& pages, size_t held_bytes, Level level, bool caches);
   Task<> store(Pages pages, bool caches, bool may_use_reserve);
   void add_rows(Rounds& rounds, const Pages& pages) const;
   void note_progress(size_t bytes);
@@ -73,12 +82,9 @@ class Execution {
   Jobs::Id job_ = 0;
   std::shared_ptr<LongRun> long_run_;  // it has the run and the pages meanwhile
   bool has_script_ = false;
-  Permit permit_;       // for pages
-  Permit place_;        // of a script that pauses
-  Permit large_place_;  // and has much memory
+  RunMemory memory_;
+  Permit place_;  // of a script that pauses
   bool awaits_answer_ = false;
-  Duration answer_time_{};    // of all its questions
-  size_t fetched_bytes_ = 0;  // with those that the run has
   size_t moved_bytes_ = 0;
   Instant moved_at_{};
 };

@@ -24,7 +24,10 @@ LongRun::LongRun(std::span<const Command> all_commands, Run first, PageSet first
       pages(std::move(first_pages)) {}
 
 void LongRun::resume() {
-  if (!fiber_.is_paused()) questions_ = 0;
+  if (!fiber_.is_paused()) {
+    questions_ = wanted_bytes = 0;
+    footprint = {};
+  }
   wish = Wish::kNothing;
   has_begun = true;
   fiber_.resume();
@@ -55,6 +58,22 @@ void LongRun::await_each_page(bool awaits) {
   pages.await_each(awaits ? this : nullptr);
 }
 
+bool LongRun::await_room(size_t more_bytes) {
+  wanted_bytes = footprint.bytes() + more_bytes;
+  return pages.bytes() + wanted_bytes <= room_bytes || await(Wish::kRoom);
+}
+
+int64_t LongRun::await_receivers(const pb::Publication& asked) {
+  constexpr size_t kKnownMax = 1024;
+  std::pair channel(asked.is_sharded(), asked.channel());
+  if (const auto known = known_receivers_.find(channel); known != known_receivers_.end())
+    return known->second;
+  publication = &asked;
+  if (!await(Wish::kReceivers)) return 0;
+  if (known_receivers_.size() < kKnownMax) known_receivers_.emplace(std::move(channel), receivers);
+  return receivers;
+}
+
 const Reply* LongRun::await_answer(std::string_view words, Request asked) {
   // With other answers the next run would take another way, and might never have all its keys.
   if (questions_ == run.answers.size() || run.answers[questions_].words != words) {
@@ -70,6 +89,20 @@ const Reply* LongRun::await_answer(std::string_view words, Request asked) {
 }
 
 std::string LongRun::await_record(std::string_view name, bool may_be_own, bool may_ask) {
+  // Only a read tells the size. A record that has no room is let go, and read again when it has.
+  for (;;) {
+    std::string found = find_record(name, may_be_own, may_ask);
+    const size_t bytes = Footprint::kCopiesOfReadValue * found.size();
+    if (pages.bytes() + footprint.bytes() + bytes <= room_bytes) {
+      footprint.read_bytes += found.size();
+      return found;
+    }
+    std::string().swap(found);
+    if (!await_room(bytes)) return {};
+  }
+}
+
+std::string LongRun::find_record(std::string_view name, bool may_be_own, bool may_ask) {
   std::optional<std::string> own;
   if (may_be_own && !is_dropped_) while_waiting(*this, [&] { own = run.own.record(name, true); });
   if (own) return *std::move(own);

@@ -5,8 +5,10 @@
 
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "daemon/node/base/runtime/fiber.h"
@@ -19,10 +21,11 @@ class LongRun final : public Waiter {
   enum class Wish : uint8_t {
     kNothing,  // it has ended
     kTurn,
-    kRoom,
-    kPages,   // the wanted ones
-    kRecord,  // of `key`, into `record`
-    kAnswer,  // to `question`, into the last of Run::answers
+    kRoom,       // `wanted_bytes`
+    kReceivers,  // of `publication`, into `receivers`
+    kPages,      // the wanted ones
+    kRecord,     // of `key`, into `record`
+    kAnswer,     // to `question`, into the last of Run::answers
   };
 
   LongRun(std::span<const Command> all_commands, Run first, PageSet first_pages);
@@ -40,10 +43,11 @@ class LongRun final : public Waiter {
   bool await_pages() override;
   void await_each_page(bool awaits) override;
   bool await_turn() override { return await(Wish::kTurn); }
-  bool await_room() override { return has_room || await(Wish::kRoom); }
+  bool await_room(size_t more_bytes) override;
+  int64_t await_receivers(const pb::Publication& asked) override;
   const Reply* await_answer(std::string_view words, Request asked) override;
   // For a guess: this daemon's record, if `may_be_own` and it has one. Else that of the owners, if
-  // `may_ask`. Else nothing.
+  // `may_ask`. Else nothing. It counts in the footprint.
   std::string await_record(std::string_view name, bool may_be_own, bool may_ask);
 
   const std::vector<Command> commands;
@@ -51,17 +55,23 @@ class LongRun final : public Waiter {
   PageSet pages;
   std::atomic<bool> has_begun = false;
   Wish wish = Wish::kNothing;
-  bool has_room = false;
+  size_t room_bytes = 0;    // that it may have, with its pages
+  size_t wanted_bytes = 0;  // that it has asked for last, without them
+  const pb::Publication* publication = nullptr;
+  int64_t receivers = 0;
   std::string key;
   std::string record;
   Request question;
 
  private:
   bool await(Wish wanted);
+  std::string find_record(std::string_view name, bool may_be_own, bool may_ask);
 
   Fiber fiber_{[this] { run.run(commands, pages, true, this); }};
   bool is_dropped_ = false;
   size_t questions_ = 0;  // of this run
+  // By whether the channel is sharded, and its name. Each would take a pause otherwise.
+  std::map<std::pair<bool, std::string>, int64_t> known_receivers_;
 };
 
 // For pages. A lone command does not: it names them all in a few runs, and so in a few rounds.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "daemon/node/coordinator/draft.h"
+#include "daemon/node/coordinator/long_run.h"
 #include "daemon/node/coordinator/notifications.h"
 #include "daemon/node/coordinator/run_transactions.h"
 
@@ -78,6 +79,12 @@ void Run::take_one_time(std::optional<uint64_t> now_ms) {
   }
 }
 
+size_t Run::read_bytes() const {
+  size_t bytes = 0;
+  for (const KeyRun& key : keys) bytes += key.base.record.size();
+  return bytes;
+}
+
 void Run::run(std::span<const Command> commands, PageSet& pages, bool may_take_long,
               LongRun* waiter) {
   need = Need::kNothing;
@@ -92,6 +99,10 @@ void Run::run(std::span<const Command> commands, PageSet& pages, bool may_take_l
   if (are_transactions && !may_take_long && needs_thread(commands, *this)) {
     need = Need::kThread;
     return;
+  }
+  if (are_transactions && waiter != nullptr) {
+    waiter->footprint.read_bytes = read_bytes();
+    if (!waiter->await_room(0)) return;  // it is dropped
   }
   const auto is_get = [](const Command& command) { return command.as<RecordRequest>() != nullptr; };
   if (!are_transactions && !keys.front().ballot && std::ranges::all_of(commands, is_get)) {

@@ -16,6 +16,7 @@
 #include "daemon/node/coordinator/command.h"
 #include "daemon/node/coordinator/copies.h"
 #include "daemon/node/coordinator/page_set.h"
+#include "daemon/node/coordinator/run_memory.h"
 #include "daemon/node/values/key_events.h"
 #include "daemon/node/values/keyspace.h"
 #include "storage/transactions/intent.h"
@@ -97,12 +98,17 @@ struct Run {
     Reply reply{};
   };
   std::vector<Answer> answers{};  // to the questions of its steps, in their order
+  Duration waiting_time{};        // for those, and for the records of unnamed keys, in all runs
+  const ReceiverCount* count_receivers = nullptr;
 
   Need need = Need::kNothing;
   std::vector<Outcome> outcomes{};    // of the first commands; of all unless it may stop early
   bool commits_at_once = false;       // transactions do, once all their keys have their intents
   std::string warning{};              // for the log
   std::optional<ErrorReply> error{};  // of all commands; nothing may be stored
+  // For the intents of transactions. The batch gives it up before it waits for a lock again, since
+  // the holder of that lock may wait for memory.
+  RunMemory memory{};
 
   // All keys of transactions go by one time: the latest that this daemon or their owners have told.
   // With more keys it stays, unless one of them has expired since.
@@ -113,6 +119,8 @@ struct Run {
     admission = allowed;
     trial.reset();
   }
+  // Of the records of its keys.
+  size_t read_bytes() const;
   // It can be repeated. `may_take_long`: it is not on the thread of the Node.
   void run(std::span<const Command> commands, PageSet& pages, bool may_take_long,
            LongRun* waiter = nullptr);

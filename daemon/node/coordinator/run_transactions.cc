@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "daemon/node/coordinator/long_run.h"
+#include "daemon/node/values/call.h"
 #include "daemon/node/values/steps.h"
 #include "storage/transactions/intent.h"
 
@@ -11,6 +12,9 @@ namespace torc::node {
 namespace {
 
 using Need = Run::Need;
+
+// Transactions whose values have more bytes run on another thread, where their memory is charged.
+constexpr size_t kQuickValueBytesMax = 1 << 20;
 
 // An intent is likely to commit.
 KeyState state_of_peek(std::string_view key, std::string_view encoded, uint64_t past_ms,
@@ -43,12 +47,14 @@ class Transactions {
     if (const std::unique_ptr<Trial> trial = std::move(run_.trial);
         !trial || !take(*trial, commands))
       run_each(commands);
+    // A trial is kept while the batch waits for locks, so no permit can cover it.
+    constexpr size_t kTrialBytesMax = 4 << 20;
     // Only now, so that all have named the pages and keys that they lack.
     if (is_void()) return;
     if (guessed_.empty() && can_count_) return make_intents();
     run_.need = Need::kKeys;
     ++run_.guessing_runs;
-    if (can_count_) keep_trial();
+    if (can_count_ && trial_bytes() <= kTrialBytesMax) keep_trial();
   }
 
  private:
@@ -116,6 +122,10 @@ class Transactions {
   KeyState guess(std::string_view name) {
     if (const std::optional<size_t> place = place_of(name)) {
       can_count_ &= !keys_[*place].copied_from;
+      if (LongRun* const waiter = effort_.waiter) {
+        waiter->footprint.read_bytes += root_bytes_of(keys_[*place].state);
+        waiter->await_room(0);
+      }
       effort_.work +=
           keys_[*place].state.value.transform(&std::string::size).value_or(0) / kBytesPerWork;
       return keys_[*place].state;
@@ -177,6 +187,14 @@ class Transactions {
     }
   }
 
+  size_t trial_bytes() const {
+    size_t bytes = 0;
+    for (const Key& key : keys_) bytes += root_bytes_of(key.state);
+    for (const auto& [name, change] : guessed_)
+      bytes += root_bytes_of(change.before) + (change.after ? root_bytes_of(*change.after) : 0);
+    return bytes;
+  }
+
   void keep_trial() {
     if (std::ranges::any_of(keys_, [](const Key& key) { return key.copied_from.has_value(); }))
       return;
@@ -230,6 +248,7 @@ class Transactions {
         intends_reads ? drafts_[i].intend_nothing() : drafts_[i].finish();
       }
     }
+    if (bytes > kQuickValueBytesMax && !effort_.may_take_long) run_.need = Need::kThread;
     if (bytes > TransactionRequest::kBytesMax)
       run_.error = too_large_error("write", TransactionRequest::kBytesMax);
   }
@@ -272,7 +291,8 @@ bool needs_thread(std::span<const Command> commands, const Run& run) {
   for (const Command& command : run.trial ? commands.first(0) : commands) {
     for (const pb::Step& step : command.steps()->steps()) script_bytes += step.script().size();
   }
-  return run.keys.size() > kQuickKeysMax || kWorkPerScriptByte * script_bytes > kQuickWorkMax;
+  return run.keys.size() > kQuickKeysMax || run.read_bytes() > kQuickValueBytesMax ||
+         kWorkPerScriptByte * script_bytes > kQuickWorkMax;
 }
 
 void run_transactions(std::span<const Command> commands, std::span<Draft> drafts, Effort& effort,

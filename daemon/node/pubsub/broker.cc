@@ -178,6 +178,15 @@ int64_t Broker::publish(const std::shared_ptr<const pb::Publication>& publicatio
   return receivers;
 }
 
+int64_t Broker::count_receivers(const pb::Publication& publication) const {
+  int64_t receivers = 0;
+  visit_topics([&](const Topics& topics) {
+    topics.match(publication,
+                 [&](const std::string&, uint32_t subscribers) { receivers += subscribers; });
+  });
+  return receivers;
+}
+
 void Broker::announce(std::string_view channel, std::string payload) {
   deliver(publication_on(channel, std::move(payload)));
 }

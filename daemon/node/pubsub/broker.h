@@ -31,6 +31,8 @@ class Broker {
   void on_topics(RequestId id, const TopicsRequest& request) const;
   // Returns the number of receivers, as far as it is known here.
   int64_t publish(const std::shared_ptr<const pb::Publication>& publication);
+  // Returns what publish() would, and sends nothing.
+  int64_t count_receivers(const pb::Publication& publication) const;
   // To the subscribers at this daemon alone.
   void announce(std::string_view channel, std::string payload);
   // To one of them, if it listens there. While its SUBSCRIBE waits, the message waits too.

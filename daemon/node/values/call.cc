@@ -49,7 +49,25 @@ void Call::limit_work() {
 bool Call::may_hold(size_t elements) {
   if (elements > kHeldElementsMax)
     refuse("TOOBIG the command would combine, sort, move or store more than 2 million elements");
+  held_elements_ = std::max(held_elements_, elements);
+  return reserve(0);
+}
+
+bool Call::reserve(size_t bytes) {
+  constexpr size_t kBytesPerElement = 48;
+  bytes += kBytesPerElement * held_elements_;
+  if (keyspace.waiter == nullptr) {
+    if (keyspace.is_hurried && bytes > kQuickWorkMax * kBytesPerWork) cut_short();
+  } else if (!failed() && !keyspace.waiter->await_room(bytes)) {
+    fail(kVoidRun);
+  }
   return !failed();
+}
+
+void Call::note_growth(int64_t bytes) {
+  if (keyspace.waiter == nullptr) return;
+  keyspace.waiter->footprint.grown_bytes += bytes;
+  reserve(0);
 }
 
 void Call::cut_short() {
@@ -123,6 +141,7 @@ void Call::store(size_t i, ValueType type, CollectionWriter collection) {
     // By their bytes too, so that a transaction ends before it has made many of that size.
     const uint64_t work = kWorkToConvertElement * storage::count_elements(*bytes);
     if (!spend(std::max<uint64_t>(work, bytes->size() / 2))) return;
+    if (!reserve(Footprint::kCopiesOfNewValue * bytes->size())) return;
     bytes = storage::tree::root_of(type, *bytes, keyspace.limits);
     if (!bytes) return fail(kDamagedCollection);
   }
@@ -146,6 +165,8 @@ void Call::put(Key& written, KeyState state) {
   if (written.state.type == ValueType::kCausal && state.value && state.type != ValueType::kCausal)
     fail(kOverwritesCausalKey);
   if (is_void()) return;
+  if (keyspace.waiter != nullptr)
+    note_growth(static_cast<int64_t>(root_bytes_of(state) - root_bytes_of(written.state)));
   if (state.value) keyspace.work += state.value->size() / kBytesPerWork;
   written.is_written |= state.value || written.state.value;
   written.state = std::move(state);
@@ -155,7 +176,7 @@ void Call::copy(size_t from, Key& to) {
   if (is_void()) return;
   const Key& source = key(from);
   check_copy(source.state);
-  if (failed()) return;
+  if (!reserve(root_bytes_of(source.state))) return;
   put(to, source.state);
   to.copied_from = source.key_of_pages();
   to.new_entries = 1;
@@ -217,6 +238,9 @@ void Call::show(std::string_view text) {
   reveal();
   if (out_.size() + text.size() > keyspace.room)
     fail(keyspace.is_listing ? kListsTooMuch : kTooMuch);
+  // A listing has the permit of its client.
+  if (keyspace.waiter != nullptr && !keyspace.is_listing)
+    reserve(keyspace.answer_bytes() + out_.size() + text.size());
   if (!failed()) reply.bulk(text);
 }
 

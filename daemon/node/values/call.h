@@ -84,6 +84,11 @@ class Call {
   void cut_short();
   // Before so many elements are in memory at once, other than as a reply. Refuses too many.
   bool may_hold(size_t elements);
+  // Before the command takes so much memory beside those elements. A long run waits for it, and a
+  // hurried one is cut short if it is much. False if the command has failed.
+  bool reserve(size_t bytes);
+  // Before a value grows by so much other than by put().
+  void note_growth(int64_t bytes);
   uint64_t range_bytes_left = kRangeBytesMax;
 
   // ---- Words, by their number; 0 is the command
@@ -166,6 +171,7 @@ class Call {
   Caller& caller_;
   std::string& out_;
   const uint64_t work_before_ = keyspace.work;
+  size_t held_elements_ = 0;  // the most so far
   std::string error_;
   bool lacks_pages_ = false;
   Key unknown_;  // stands for a key that the keyspace lacks

@@ -41,6 +41,7 @@ constexpr uint64_t kQuickWorkMax = kWorkMax / 100;
 constexpr uint64_t kAllWorkMax = 4 * kWorkMax;
 constexpr const char* kTooMuchWork =
     "TOOBIG the commands go through too many elements, and nothing is written: send fewer at once";
+constexpr const char* kVoidRun = "UNAVAILABLE the run is void";
 // Of the pages of which one command reads all elements.
 constexpr uint64_t kRangeBytesMax = 256 << 20;
 constexpr uint64_t kBytesPerWork = 32;      // that are copied
@@ -83,6 +84,8 @@ struct Key {
 };
 
 using Guess = std::function<KeyState(std::string_view key)>;
+// How many subscribers a message would reach now. Only the thread of the Node may call it.
+using ReceiverCount = std::function<int64_t(const pb::Publication&)>;
 
 struct Keyspace {
   // By name. A single one needs none: the steps of its batch name no other.
@@ -114,7 +117,7 @@ struct Keyspace {
   std::map<std::string, Key, std::less<>> lacking{};
   size_t keys_max = TransactionRequest::kKeysMax;  // with those
   size_t lacking_name_bytes = 0;
-  size_t guessed_bytes = 0;  // of their values
+  const ReceiverCount* count_receivers = nullptr;  // for a run without a Waiter; null: none listens
   const Guess* guess = nullptr;
   Waiter* waiter = nullptr;  // null: nothing can be waited for
 

@@ -30,12 +30,18 @@ std::string reach_key(Database database, std::string_view name, const Caller& ca
     return "TOOBIG one step can have at most " + std::to_string(keyspace.keys_max) + " keys, of " +
            std::to_string(TransactionRequest::kKeyBytesMax >> 20) + " MiB together";
   }
+  if (Waiter* const waiter = keyspace.waiter) {
+    // The keyspace, the guesses and the next run each list it.
+    constexpr size_t kLists = 3;
+    constexpr size_t kEntryBytes = 130;
+    waiter->footprint.key_bytes += kLists * (kEntryBytes + stored.size());
+    if (!waiter->await_room(0)) return kVoidRun;
+  }
   keyspace.lacking_name_bytes += stored.size();
   auto& [kept_name, key] = *keyspace.lacking.try_emplace(behind, std::move(stored));
   key.name = kept_name;
   if (keyspace.guess != nullptr) key.state = (*keyspace.guess)(key.name);
   key.former_type = key.type();
-  keyspace.guessed_bytes += key.state.value ? key.state.value->size() : 0;
   return {};
 }
 

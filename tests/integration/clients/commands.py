@@ -176,7 +176,7 @@ def atomic_messages():
         expect("a watched key has changed", client.all(commands)[-1], None)
         expect("EXEC", client.all(commands)[-1], ["OK"] * len(keys) + [1])
         client.fails("TOOBIG", "EVAL", "redis.call('PUBLISH', 'events', 'undone') string.rep('x', 2^30)", len(keys), *keys)
-        client("EVAL", "redis.call('PUBLISH', 'events', 'script')", len(keys), *keys)
+        expect("the receivers", client("EVAL", "return redis.call('PUBLISH', 'events', 'script')", len(keys), *keys), 1)
         listener.hears("message", "events", "multi")
         listener.hears("message", "events", "script")
 

@@ -99,8 +99,9 @@ struct NodeConfig {
   uint32_t newest_version = kNewestVersion;
 
   membership::GossipConfig gossip;
-  size_t operations_max = 100'000;  // client requests running at once; more are refused
-  size_t permit_bytes = 48 << 20;   // of each semaphore (permits.h)
+  size_t operations_max = 100'000;    // client requests running at once; more are refused
+  size_t permit_bytes = 48 << 20;     // of each semaphore (permits.h)
+  size_t run_bytes_max = 1536 << 20;  // of one run; enough for all limits of a script together
   // Large messages that peers have yet to pull, and the pieces in which they do (parcels.h).
   size_t offered_bytes_max = 384 << 20;
   size_t piece_bytes = 64 << 10;

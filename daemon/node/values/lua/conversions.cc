@@ -138,6 +138,7 @@ void write_reply(lua_State* state, const ReplyTarget& target, int depth) {
   if (depth > kReplyDepthMax) {
     writer.error("ERR reached lua stack limit");
   } else if (type == LUA_TSTRING) {
+    Sandbox::of(state).reserve(0, target.out.size() + text_at(state, -1).size());
     writer.bulk(text_at(state, -1));
   } else if (type == LUA_TNUMBER) {
     const double number = lua_tonumber(state, -1);
@@ -150,6 +151,7 @@ void write_reply(lua_State* state, const ReplyTarget& target, int depth) {
     type == LUA_TBOOLEAN&& lua_toboolean(state, -1) != 0 ? writer.integer(1) : writer.null();
   }
   if (target.out.size() > target.bytes_max) Sandbox::of(state).end_at_limit(kReplyTooLarge);
+  if (type != LUA_TSTRING) Sandbox::of(state).reserve(0, target.out.size());
   lua_settop(state, below);
 }
 

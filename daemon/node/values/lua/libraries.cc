@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 #include <initializer_list>
+#include <utility>
 
 #include "daemon/node/values/keyspace.h"
 #include "daemon/node/values/lua/message_pack.h"
@@ -312,26 +313,48 @@ int open_bit(lua_State* state) {
 
 // ---- cjson, which has buffers of its own
 
-// A unit of work writes at most two bytes, and a control character takes six, as in \u0001.
-uint64_t work_of_json_text(lua_State* state) {
-  if (lua_type(state, -1) != LUA_TSTRING) return 0;
-  const std::string_view text = text_at(state, -1);
-  const auto is_control = [](uint8_t byte) { return byte < 0x20 || byte == 0x7f; };
-  return text.size() + 2 * std::ranges::count_if(text, is_control);
+// The library's buffer doubles when it is full, so for a moment it has its text twice.
+constexpr size_t kCopiesOfJson = 2;
+
+// The most that the value on top of the stack takes as JSON, without what a table contains.
+size_t json_bytes_of_top(lua_State* state) {
+  constexpr size_t kNumberBytesMax = 21;  // with 14 digits, a sign and an exponent
+  constexpr size_t kWordBytesMax = 5;     // of "false"
+  if (lua_type(state, -1) == LUA_TNUMBER) {
+    const double number = std::fabs(lua_tonumber(state, -1));
+    if (number >= 1e14 || number != std::trunc(number)) return kNumberBytesMax;
+    return 2 + static_cast<size_t>(std::log10(std::max(number, 1.0)));
+  }
+  if (lua_type(state, -1) != LUA_TSTRING) return kWordBytesMax;
+  size_t bytes = 2;
+  for (const uint8_t byte : text_at(state, -1)) {
+    const bool is_control = byte < 0x20 || byte == 0x7f;  // written as in \u0001
+    bytes += is_control ? 6 : byte == '"' || byte == '\\' || byte == '/' ? 2 : 1;
+  }
+  return bytes;
 }
 
-// Of the value on top of the stack. A table that stands in another many times counts each time.
-void charge_json(lua_State* state, int depth) {
+// Adds the value on top of the stack to a text of so many bytes, and charges its work and its
+// memory. A table that stands in another many times counts each time.
+void charge_json(lua_State* state, int depth, size_t& bytes) {
   constexpr int kDepthMax = 1000;  // the library refuses more
   constexpr uint64_t kWorkOfValue = 20;
-  charge(state, kWorkOfValue + work_of_json_text(state));
+  constexpr size_t kGapBytesMax = 50;  // the nulls that one element of a sparse array can bring
+  const size_t before = std::exchange(bytes, bytes + json_bytes_of_top(state) + 1);
+  charge(state, kWorkOfValue + bytes - before);
+  Sandbox::of(state).reserve(bytes, kCopiesOfJson * bytes);
   if (!lua_istable(state, -1)) return;
   if (depth > kDepthMax) raise_words(state, "Cannot serialise, excessive nesting (1001)");
   luaL_checkstack(state, 4, nullptr);
+  lua_Number place = 0;
   for (lua_pushnil(state); lua_next(state, -2) != 0;) {
-    charge_json(state, depth + 1);
+    charge_json(state, depth + 1, bytes);
     lua_pop(state, 1);
-    charge(state, work_of_json_text(state));
+    if (lua_type(state, -1) == LUA_TSTRING) {
+      charge_json(state, depth + 1, bytes);
+    } else if (lua_tonumber(state, -1) != ++place) {
+      bytes += kGapBytesMax;
+    }
   }
 }
 
@@ -350,7 +373,8 @@ int call_json(lua_State* state, std::span<char> input) {
 
 int guard_encode(lua_State* state) {
   luaL_argcheck(state, lua_gettop(state) == 1, 1, "expected 1 argument");
-  charge_json(state, 1);
+  size_t bytes = 0;
+  charge_json(state, 1, bytes);
   return call_json(state, {});
 }
 
@@ -358,6 +382,7 @@ int guard_decode(lua_State* state) {
   luaL_argcheck(state, lua_gettop(state) == 1, 1, "expected 1 argument");
   const std::string_view text = text_argument(state, 1);
   charge(state, text.size());
+  Sandbox::of(state).reserve(0, text.size());  // for the longest string that it could find
   // The string changes only at a limit, after which the script does not go on.
   return call_json(state, {const_cast<char*>(text.data()), text.size()});
 }

@@ -74,16 +74,20 @@ bool Sandbox::may_go_on() {
   return limit_met_ == nullptr;
 }
 
-bool Sandbox::has_room_for(size_t lua_bytes) const {
+bool Sandbox::has_room_for(size_t lua_bytes, size_t outside_bytes) const {
   if (lua_bytes > kMemoryBytesMax) return false;
-  return waiter_ == nullptr || lua_bytes + held_bytes_ <= Waiter::kSmallScriptBytes ||
-         waiter_->await_room();
+  if (waiter_ == nullptr) return true;
+  waiter_->footprint.script_bytes = lua_bytes + held_bytes_;
+  return waiter_->await_room(outside_bytes);
 }
 
-void Sandbox::hold(size_t bytes, size_t keys) {
-  keys_ = keys;
+void Sandbox::hold(size_t bytes) {
   held_bytes_ = bytes;
-  if (!has_room_for(bytes_)) end_at_limit(kTooLarge);
+  reserve(0, 0);
+}
+
+void Sandbox::reserve(size_t lua_bytes, size_t outside_bytes) {
+  if (!has_room_for(bytes_ + lua_bytes, outside_bytes)) end_at_limit(kTooLarge);
 }
 
 Sandbox::~Sandbox() {
@@ -92,6 +96,7 @@ Sandbox::~Sandbox() {
   if (is_timed() && first_timing_)
     work_ = std::min(work_, first_timing_->work + kWorkMax + ns_ / (kScriptNsMax / kWorkMax));
   snapshot_.close();
+  if (waiter_ != nullptr) waiter_->footprint.script_bytes = 0;
 }
 
 Sandbox& Sandbox::of(lua_State* state) {

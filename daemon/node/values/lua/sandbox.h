@@ -46,8 +46,12 @@ class Sandbox {
 
   // Raises an error if that is too much, or if a limit was met before.
   void charge(uint64_t work);
-  // Likewise, for all the memory that the script has taken outside Lua. Its keys give it time.
-  void hold(size_t bytes, size_t keys);
+  // Likewise, before the buffers of the script's commands and of its reply grow to this size.
+  void hold(size_t bytes);
+  // Likewise, before a library takes `outside_bytes` to make something of `lua_bytes`.
+  void reserve(size_t lua_bytes, size_t outside_bytes);
+  // The script has more time for each of its keys.
+  void set_keys(size_t keys) { keys_ = keys; }
   // Counts the time so far. False: a limit is met.
   bool may_go_on();
   // Also for any other error that Redis cannot give. The first one counts.
@@ -66,7 +70,7 @@ class Sandbox {
   static void* allocate(void* sandbox, void* block, size_t before, size_t after);
 
   bool is_timed() const { return waiter_ != nullptr && thread_time_ns != nullptr; }
-  bool has_room_for(size_t lua_bytes) const;
+  bool has_room_for(size_t lua_bytes, size_t outside_bytes = 0) const;
 
   struct Timing {
     uint64_t ns = 0;

@@ -26,6 +26,9 @@ bool call_main(lua_State* state, const Compiled& script, int results) {
          lua_pcall(state, 2, results, 0) == 0;
 }
 
+// Of one command that a script calls.
+constexpr size_t kArgumentBytesMax = 2 * kValueBytesMax;
+
 // In Lua's registry, since making it could meet a limit outside of any protected call.
 constexpr const char* kLoadMain = "main of a load";
 
@@ -252,6 +255,7 @@ class Run {
   int try_call(lua_State* state) {
     answer_.clear();
     is_command_lacking_ = false;
+    if (keyspace_.waiter != nullptr) hold_arguments(state);
     refusal_ = take_arguments(state);
     if (refusal_.empty()) refusal_ = run_command({bytes_, spans_});
     if (keyspace_.waiter != nullptr) check_long_run();
@@ -270,17 +274,28 @@ class Run {
 
   void check_long_run() {
     constexpr int64_t kGrownBytesMax = 256 << 20;
-    constexpr size_t kBytesPerKey = 400;
     if (keyspace_.lacks_pages || (!keyspace_.lacking.empty() && keyspace_.guess == nullptr))
-      sandbox_.end_at_limit("UNAVAILABLE the run is void");
-    if (grown_bytes_ > kGrownBytesMax) {
+      sandbox_.end_at_limit(kVoidRun);
+    if (keyspace_.waiter->footprint.grown_bytes - grown_before_ > kGrownBytesMax) {
       sandbox_.end_at_limit(
           "TOOBIG the script makes more than 256 MiB of values, and nothing is written");
     }
-    sandbox_.hold(static_cast<size_t>(std::max<int64_t>(grown_bytes_, 0)) +
-                      keyspace_.lacking.size() * kBytesPerKey + keyspace_.lacking_name_bytes +
-                      keyspace_.guessed_bytes,
-                  keyspace_.keys.size() + keyspace_.lacking.size());
+    sandbox_.set_keys(keyspace_.keys.size() + keyspace_.lacking.size());
+    hold_buffers(0);
+  }
+
+  // Called before the arguments of a command are copied. One long string can be many of them.
+  void hold_arguments(lua_State* state) {
+    size_t bytes = 0;
+    for (int i = 1; i <= lua_gettop(state); ++i)
+      bytes += lua_type(state, i) == LUA_TSTRING ? lua_objlen(state, i) : 0;
+    hold_buffers(std::min(bytes, kArgumentBytesMax));
+  }
+
+  void hold_buffers(size_t argument_bytes) {
+    // A write copies its arguments before it counts as growth.
+    sandbox_.hold(std::max(bytes_.capacity(), argument_bytes) + argument_bytes +
+                  answer_.capacity() + keyspace_.answer_bytes());
   }
 
   // Returns the error, if there is one. Lua raises none in here.
@@ -296,7 +311,7 @@ class Run {
       } else {
         return "ERR Command arguments must be strings or integers";
       }
-      if (bytes_.size() > 2 * kValueBytesMax) return "TOOBIG the arguments have more than 32 MiB";
+      if (bytes_.size() > kArgumentBytesMax) return "TOOBIG the arguments have more than 32 MiB";
       spans_.push_back({offset, bytes_.size() - offset});
     }
     return spans_.empty() ? "ERR Please specify at least one argument for this call" : "";
@@ -318,24 +333,27 @@ class Run {
       return "ERR Wrong number of args calling command from script";
     if (std::string objection = objection_to(*command, arguments); !objection.empty())
       return objection;
-    // The work of any other run bounds its memory, too.
-    const bool counts = keyspace_.waiter != nullptr && command->writes();
-    if (counts) grown_bytes_ -= value_bytes(*command, arguments);
     std::string error = run_call(*command, arguments, caller_, keyspace_, answer_);
-    if (counts) grown_bytes_ += value_bytes(*command, arguments);
-    // The run keeps such an answer.
+    if (command->publishes() && error.empty()) answer_receivers(keyspace_.publications.back());
+    // The run keeps such an answer, so it counts like a new value.
     constexpr int64_t kAnswerBytesMin = 256;
-    if (is_question) grown_bytes_ += kAnswerBytesMin + std::ssize(bytes_) + 3 * std::ssize(answer_);
+    if (is_question && keyspace_.waiter != nullptr) {
+      keyspace_.waiter->footprint.grown_bytes +=
+          kAnswerBytesMin + std::ssize(bytes_) + 3 * std::ssize(answer_);
+    }
     return error;
   }
 
-  int64_t value_bytes(const ValueCommand& command, const Arguments& arguments) {
-    int64_t bytes = 0;
-    for (const size_t i : command.keys_in(arguments)) {
-      const Key* const key = keyspace_.find(storage::stored_key(caller_.database, arguments[i]));
-      if (key != nullptr) bytes += static_cast<int64_t>(root_bytes_of(key->state));
+  // The message leaves after the commit, but the script needs its count now.
+  void answer_receivers(const pb::Publication& publication) {
+    int64_t receivers = 0;
+    if (keyspace_.waiter != nullptr) {
+      receivers = keyspace_.waiter->await_receivers(publication);
+    } else if (keyspace_.count_receivers != nullptr) {
+      receivers = (*keyspace_.count_receivers)(publication);
     }
-    return bytes;
+    answer_.clear();
+    ReplyWriter(answer_, caller_.protocol).integer(receivers);
   }
 
   // For the rest of this script.
@@ -377,7 +395,8 @@ class Run {
   std::vector<std::string_view> declared_;  // by name
   std::string reply_;
   std::string error_;
-  int64_t grown_bytes_ = 0;  // of the values of its keys
+  const int64_t grown_before_ =
+      keyspace_.waiter != nullptr ? keyspace_.waiter->footprint.grown_bytes : 0;
 
   // Of the command that the script has called last.
   std::string bytes_;

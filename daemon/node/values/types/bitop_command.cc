@@ -16,6 +16,9 @@ namespace {
 using storage::paged_string::chunks_below;
 using storage::paged_string::kChunkBytes;
 
+// The result so far, the next one, and the value that is made of it are in memory together.
+constexpr size_t kCopiesOfResult = 3;
+
 struct BitChunk {
   using Words = std::array<uint64_t, kChunkBytes / sizeof(uint64_t)>;
 
@@ -41,7 +44,8 @@ BitChunks combine_bits(Call& call, const BitChunks& result, StringValue& source,
     if (chunk.words == BitChunk::Words() || call.failed()) return;
     if (combined.size() == kChunksMax)
       return call.fail("TOOBIG the result of BITOP would have more than 32 MiB beside its zeros");
-    combined.push_back(chunk);
+    if (call.reserve(kCopiesOfResult * sizeof(BitChunk) * combined.size()))
+      combined.push_back(chunk);
   };
   auto next = result.begin();
   source.visit(source.all(), [&](Extent stored) {
@@ -59,6 +63,7 @@ BitChunks combine_bits(Call& call, const BitChunks& result, StringValue& source,
 BitChunks all_ones(Call& call, size_t size) {
   BitChunks chunks;
   if (size > 2 * kValueBytesMax) call.fail("TOOBIG BITOP NOT takes a string of up to 32 MiB");
+  call.reserve(kCopiesOfResult * size);
   for (size_t at = 0; at < size && !call.failed(); at += kChunkBytes)
     std::memset(chunks.emplace_back(at).words.data(), 0xff, std::min(kChunkBytes, size - at));
   return chunks;

@@ -135,6 +135,8 @@ class Restorer final : public storage::StreamVisitor {
     total += bytes;
     if (total > kUnpackedBytesMax) call_.fail("TOOBIG the payload unpacks to more than 64 MiB");
     call_.limit_work();
+    // The elements are in memory as they come, in their order, and as the value.
+    call_.reserve(unpacked_bytes_ + 3 * made_bytes_);
     return call_.spend(kWorkPerString + bytes / 4);
   }
 

@@ -103,6 +103,7 @@ std::optional<std::string_view> look_up_pattern(Call& call, std::string_view pat
     value = known->second;
   } else {
     StringValue string(inner, 0);
+    call.reserve(copies.bytes + std::min(string.size(), kValueBytesMax));
     value = copies.by_key[name] = string.view(string.all());
     copies.bytes += value->size();
     if (copies.bytes > TransactionRequest::kBytesMax)
@@ -184,7 +185,7 @@ void sort(Call& call) {
       value ? call.show(*value) : call.reply.null();
     } else if (stored_bytes <= TransactionRequest::kBytesMax &&
                value.value_or("").size() <= storage::kElementBytesMax) {
-      stored.add(value.value_or(""));
+      if (call.reserve(copies.bytes + stored_bytes)) stored.add(value.value_or(""));
     } else {
       call.fail("TOOBIG the sorted list would have more than 64 MiB, or too large an element");
     }

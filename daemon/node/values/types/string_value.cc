@@ -80,6 +80,7 @@ void StringValue::write(std::span<const Extent> parts, size_t size_min) {
 void StringValue::write_flat(std::span<const Extent> parts, size_t size) {
   if (call_.is_void()) return;
   Key& key = call_.key(word_);
+  call_.note_growth(static_cast<int64_t>(size - flat_.size()));
   key.is_written = true;
   call_.keyspace.work += size / kBytesPerWork;
   std::string& value = key.state.value ? *key.state.value : key.state.value.emplace();
@@ -91,6 +92,7 @@ void StringValue::move_to_pages(std::span<const Extent> parts, size_t size) {
   size_t bytes = flat_.size();
   for (const Extent& part : parts) bytes += part.bytes.size();
   if (!call_.spend(kWorkPerChunk * paged::chunks_below(bytes))) return;
+  if (!call_.reserve(Footprint::kCopiesOfNewValue * bytes)) return;
   paged::Writer root(bytes, call_.keyspace.limits);
   const auto add = [&root](Extent extent) { root.add(extent); };
   size_t done = 0;
