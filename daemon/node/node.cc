@@ -540,6 +540,7 @@ void Node::Impl::follow_up() {
   drain_.advance(runtime_.now.at,
                  {.replica_requests = counted.replica_merges + counted.replica_reads,
                   .has_commands = coordinator_.running() > 0,
+                  .has_messages = !broker_.outboxes().is_empty(),
                   .lacks_majority = counted.partitions_unavailable > 0});
 }
 

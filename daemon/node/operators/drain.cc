@@ -19,7 +19,7 @@ void Drain::advance(Instant now, const Facts& facts) {
   if (stage_ == Stage::kServing) return;
   if (facts.lacks_majority) ends_at_ = std::min(ends_at_, now + kWithoutMajorityMax);
   if (stage_ == Stage::kAnswering && now >= next_deadline()) stage_ = Stage::kPassingOn;
-  const bool is_idle = !has_clients_ && !facts.has_commands;
+  const bool is_idle = !has_clients_ && !facts.has_commands && !facts.has_messages;
   if (stage_ == Stage::kPassingOn && (is_idle || now >= ends_at_)) stage_ = Stage::kDrained;
 }
 

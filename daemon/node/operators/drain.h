@@ -15,12 +15,13 @@ class Drain {
   enum class Stage {
     kServing,    // no stop was asked for
     kAnswering,  // unready; the commands that clients have begun go on, here and at other daemons
-    kPassingOn,  // what its clients have left behind comes to an end
+    kPassingOn,  // the commands and messages that its clients have left behind come to an end
     kDrained,    // it may tell the others that it leaves, and stop
   };
   struct Facts {
     uint64_t replica_requests = 0;  // since the start
     bool has_commands = false;      // of its own, also inner ones, that are not answered
+    bool has_messages = false;      // for subscribers at living members, not yet acknowledged
     bool lacks_majority = false;    // of the owners of some partition
   };
 

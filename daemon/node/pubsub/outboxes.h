@@ -24,6 +24,8 @@ class Outboxes final : public Part {
   void add(NodeId member, std::shared_ptr<const pb::Publication> publication);
   // A member that acknowledges has more than a batch waiting: publishers are to wait.
   bool is_behind() const;
+  // Each publication was acknowledged, or dropped.
+  bool is_empty() const { return outboxes_.empty(); }
   size_t bytes_for(NodeId member) const;
 
   // Acknowledges a batch. False: it has been here before.
