@@ -39,6 +39,20 @@ void Journal::add(const std::string* change) {
   if (!std::exchange(has_news_, true)) wake_at(runtime_.now.at);
 }
 
+void Journal::add_read(std::string_view key, std::string_view record, uint64_t floor_ms) {
+  const auto read = storage::RecordView::parse(record);
+  if (!read || storage::is_internal(key)) return;
+  const uint64_t expires_at_ms = storage::first_expiry(read->expires_at(), read->type, read->value);
+  if (expires_at_ms <= floor_ms) return;
+  std::string entry;
+  storage::append_fixed(entry, ChangeHead{.stamp = kReadStamp,
+                                          .hlc = KeyLog::of(*read).changed,
+                                          .expires_at_ms = expires_at_ms,
+                                          .key_bytes = static_cast<uint32_t>(key.size())});
+  entry.append(key);
+  add(&entry);
+}
+
 void Journal::on_request(const pb::Envelope& message) {
   if (!is_open()) renew();
   Follower& follower = followers_[{message.from()}];
@@ -46,6 +60,7 @@ void Journal::on_request(const pb::Envelope& message) {
   if (!std::exchange(follower.is_waiting, true)) follower.asked_at = runtime_.now.at;
   follower.address = Address::from_bytes(message.sender());
   follower.request = message.journal_request();
+  lists_reads_ |= follower.request.wants_reads();
   wake_at(due_at(follower));
 }
 
@@ -69,7 +84,9 @@ void Journal::on_deadline(uint64_t /*cookie*/) {
     return !one.second.is_waiting && due_at(one.second) <= now;
   });
   uint64_t needed = end();
+  lists_reads_ = false;
   for (auto& [member, follower] : followers_) {
+    lists_reads_ |= follower.request.wants_reads();
     if (due_at(follower) <= now) answer(member, follower);
     if (can_continue(follower.request)) needed = std::min(needed, follower.request.position());
     wake_at(due_at(follower));

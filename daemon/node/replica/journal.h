@@ -1,6 +1,7 @@
-// Journal: the keys that this owner has stored lately, for the daemons whose clients cache them
-// (tracking/README.md). It is kept only while one of these asks, in bounded memory, and a follower
-// always finds out if it has missed a part. Owned by the Replica.
+// Journal: the keys that this owner has stored lately, and on request those with a lifetime that
+// were read, for the daemons whose clients cache them (tracking/README.md). It is kept only while
+// one of these asks, in bounded memory, and a follower always finds out if it has missed a part.
+// Owned by the Replica.
 #pragma once
 
 #include <chrono>
@@ -30,6 +31,10 @@ class Journal final : public Part {
   // Reads find the record by now. Null: its store began before the journal was open.
   // REQUIRES: is_open().
   void add(const std::string* change);
+  bool lists_reads() const { return lists_reads_; }
+  // Lists the record, or its head, if a lifetime in it ends after `floor_ms`. REQUIRES:
+  // lists_reads().
+  void add_read(std::string_view key, std::string_view record, uint64_t floor_ms);
 
   void on_request(const pb::Envelope& message);
   void on_deadline(uint64_t cookie) override;
@@ -66,7 +71,8 @@ class Journal final : public Part {
   std::map<NodeId, Follower> followers_;
   Deadlines::Handle timer_ = 0;
   Instant wakes_at_ = kNever;
-  bool has_news_ = false;  // since the followers were last looked at
+  bool lists_reads_ = false;  // a follower wants that
+  bool has_news_ = false;     // since the followers were last looked at
 };
 
 }  // namespace torc::node

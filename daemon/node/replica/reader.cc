@@ -60,6 +60,7 @@ void Reader::read_alone(const Asker& asker, const Question& head, uint32_t parti
   pending.asker.sent_us = 0;
   pending.heads = {head};
   pending.partition = partition;
+  if (journal_.lists_reads()) pending.listed_key = key;
   ++keys_;
   const uint64_t cookie = pending_.insert(std::move(pending));
   const auto go_on = [this, cookie, bytes, key = std::move(key)] {
@@ -100,6 +101,7 @@ void Reader::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
     for (const Question& head : pending.heads) answers.add(head.round, ReplyHead::kLater);
   } else if (const auto* const reads = std::get_if<storage::ReadRecords>(&result.value)) {
     on_read(pending, *reads, answers);
+    if (journal_.lists_reads()) list_reads(pending, *reads);
   } else if (!result.status.ok()) {
     disk_.note_read(pending.partition, result.status, false);
     answers.add(pending.heads.front().round, ReplyHead::kFailed);
@@ -108,6 +110,8 @@ void Reader::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
     const Question& head = pending.heads.front();
     answer(head, read.record.size() <= head.record_bytes ? read.record : std::string_view(),
            read.record.size() + read.left_out, answers);
+    if (journal_.lists_reads())
+      journal_.add_read(pending.listed_key, read.record, pending.expiry_floor);
   }
   pb::BatchReply reply;
   reply.set_has_records(true);
@@ -132,6 +136,14 @@ void Reader::on_read(const Pending& pending, const storage::ReadRecords& reads, 
     // Alone it is read in the lane for its size, and tells its error.
     const storage::DataKey key = *storage::decode_data_key(reads.key_of(i));
     read_alone(pending.asker, pending.heads[i], key.partition, std::string(key.key));
+  }
+}
+
+void Reader::list_reads(const Pending& pending, const storage::ReadRecords& reads) {
+  for (size_t i = 0; i < reads.items.size(); ++i) {
+    if (!reads.items[i].is_read) continue;
+    journal_.add_read(storage::decode_data_key(reads.key_of(i))->key,
+                      reads.record_of(reads.items[i]), pending.expiry_floor);
   }
 }
 

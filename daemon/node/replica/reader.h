@@ -13,6 +13,7 @@
 #include "daemon/node/base/util/slot_table.h"
 #include "daemon/node/replica/answers.h"
 #include "daemon/node/replica/disk_guard.h"
+#include "daemon/node/replica/journal.h"
 #include "daemon/node/replica/notices.h"
 #include "daemon/node/replica/ownership.h"
 #include "daemon/node/replica/promises.h"
@@ -30,7 +31,7 @@ class Reader final : public Part {
  public:
   Reader(Runtime& runtime, const ClusterState& cluster, DiskState& disk, ExpiryClock& expiry,
          const PurgeFence& fence, const Ownership& ownership, DiskGuard& guard,
-         const Promises& promises, const Notices& notices)
+         const Promises& promises, const Notices& notices, Journal& journal)
       : runtime_(runtime),
         cluster_(cluster),
         disk_(disk),
@@ -39,7 +40,8 @@ class Reader final : public Part {
         ownership_(ownership),
         guard_(guard),
         promises_(promises),
-        notices_(notices) {}
+        notices_(notices),
+        journal_(journal) {}
 
   // The holds of the last process are lost. Replies say so while their pipelines may still run.
   void on_restart() { restarted_at_ = runtime_.now.at; }
@@ -65,12 +67,14 @@ class Reader final : public Part {
     // Of a key that is read alone:
     uint32_t partition = 0;
     Permit permit{};
+    std::string listed_key{};  // while the journal lists reads
   };
 
   Pending begin(const Asker& asker) const;
   void read_alone(const Asker& asker, const Question& head, uint32_t partition, std::string key);
   void submit_alone(uint64_t cookie, std::string key, size_t seen_bytes);
   void on_read(const Pending& pending, const storage::ReadRecords& reads, Answers& answers);
+  void list_reads(const Pending& pending, const storage::ReadRecords& reads);
   void answer(const Question& head, std::string_view record, size_t bytes, Answers& answers);
   Pending end(uint64_t cookie);
 
@@ -83,6 +87,7 @@ class Reader final : public Part {
   DiskGuard& guard_;
   const Promises& promises_;
   const Notices& notices_;
+  Journal& journal_;
   std::optional<Instant> restarted_at_;
   storage::ReadRecords added_;
   std::vector<Question> added_heads_;

@@ -37,8 +37,9 @@ class Replica final : public Part {
         missed_(missed),
         promises_(runtime.config.promise_slots, runtime.keeps(Rule::kFloor)),
         notices_(runtime.config.promise_slots),
-        reader_(runtime, cluster, disk, expiry, fence, ownership, guard, promises_, notices_),
-        journal_(runtime, cluster, disk) {}
+        journal_(runtime, cluster, disk),
+        reader_(runtime, cluster, disk, expiry, fence, ownership, guard, promises_, notices_,
+                journal_) {}
 
   // The clock has passed promises that this daemon does not know: those of its last process, or of
   // the owners whose place it has taken.
@@ -138,8 +139,8 @@ class Replica final : public Part {
   MissedWrites& missed_;
   Promises promises_;
   Notices notices_;
-  Reader reader_;
   Journal journal_;
+  Reader reader_;
   std::map<Promises::KeyId, Line> lines_;
   std::vector<Entry> entries_;             // of the batch that is being served
   std::vector<Promises::KeyId> released_;  // by it

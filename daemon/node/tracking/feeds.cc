@@ -29,6 +29,7 @@ void Feeds::ask(NodeId member, Feed& feed) {
   pb::JournalRequest& request = *message.mutable_journal_request();
   request.set_journal(feed.journal);
   request.set_position(feed.position);
+  request.set_wants_reads(wants_reads_);
   request.set_sent_us(runtime_.now.at.time_since_epoch().count());
   runtime_.send_to(member, cluster_.address_of(member), Channel::kStream, message);
 }
@@ -56,8 +57,16 @@ Feeds::Event Feeds::on_reply(const pb::Envelope& message, const OnChange& on_cha
     feed.lease_end = std::max(feed.lease_end, asked_at + kLease);
   feed.is_heard |= runtime_.now.at < feed.lease_end;
   ask(found->first, feed);
-  if (was_heard) return has_gap ? Event::kLost : Event::kNone;
-  return feed.is_heard ? Event::kGained : Event::kNone;
+  const bool begins_reads = reply.request().wants_reads() && !std::exchange(feed.lists_reads, true);
+  if (!was_heard) return feed.is_heard ? Event::kGained : Event::kNone;
+  if (has_gap) return Event::kLost;
+  return begins_reads ? Event::kListsReads : Event::kNone;
+}
+
+bool Feeds::want_reads() {
+  if (std::exchange(wants_reads_, true)) return false;
+  for (Feed& feed : feeds_ | std::views::values) feed.ask_at = runtime_.now.at;
+  return true;
 }
 
 bool Feeds::hears(NodeId member) const {
@@ -67,7 +76,8 @@ bool Feeds::hears(NodeId member) const {
 
 bool Feeds::hears_all_living() const {
   return std::ranges::all_of(feeds_, [this](const auto& one) {
-    return one.second.is_heard || !cluster_.may_live(one.first);
+    const auto& [member, feed] = one;
+    return (feed.is_heard && feed.lists_reads == wants_reads_) || !cluster_.may_live(member);
   });
 }
 

@@ -20,8 +20,9 @@ class Feeds {
 
   enum class Event : uint8_t {
     kNone,
-    kGained,  // an owner is heard from now on
-    kLost,    // changes may have been missed
+    kGained,      // an owner is heard from now on
+    kLost,        // changes may have been missed
+    kListsReads,  // an owner that was heard without its reads lists them from now on
   };
   using OnChange = std::function<void(const ChangeHead&, std::string_view key)>;
 
@@ -31,7 +32,11 @@ class Feeds {
   Event on_tick();
   Event on_reply(const pb::Envelope& message, const OnChange& on_change);
 
+  // From now on the owners are to list reads, too. False: that was so before.
+  bool want_reads();
+
   bool hears(NodeId member) const;
+  // With their reads, if these are wanted.
   bool hears_all_living() const;
   // So many are not heard that they could take a write without the others.
   bool may_miss_majority() const;
@@ -45,6 +50,7 @@ class Feeds {
     Instant ask_at{};
     Instant lease_end{};
     bool is_heard = false;
+    bool lists_reads = false;
   };
 
   void ask(NodeId member, Feed& feed);
@@ -52,6 +58,7 @@ class Feeds {
   Runtime& runtime_;
   const ClusterState& cluster_;
   std::map<NodeId, Feed> feeds_;
+  bool wants_reads_ = false;
 };
 
 }  // namespace torc::node

@@ -1,6 +1,7 @@
 #include "daemon/node/tracking/tally.h"
 
 #include <algorithm>
+#include <array>
 #include <bit>
 
 namespace torc::node {
@@ -39,6 +40,13 @@ bool Tally::add(const ClusterView& view, NodeId owner, const ChangeHead& change,
   count.is_untold = false;
   tell_(key, count.author);
   return true;
+}
+
+bool Tally::is_outdated(std::string_view key, uint64_t stamp) const {
+  return std::ranges::any_of(std::array{&young_, &old_}, [&](const Counts* counts) {
+    const auto found = counts->find(key);
+    return found != counts->end() && stamp < found->second.majority_stamp;
+  });
 }
 
 void Tally::on_tick() {

@@ -24,6 +24,8 @@ class Tally {
   // False: it is no news.
   bool add(const ClusterView& view, NodeId owner, const ChangeHead& change, std::string_view key,
            uint32_t author);
+  // Whether a majority has lately reported a later state of the key.
+  bool is_outdated(std::string_view key, uint64_t stamp) const;
   // Tells what has waited for a majority since the call before, and forgets old writes.
   void on_tick();
 

@@ -44,7 +44,8 @@ Tracker::Tracker(Runtime& runtime, const ClusterState& cluster, const ExpiryCloc
       authors_(runtime.clock() + (is_busy ? storage::Hlc::from_ms(10'000) : 0)),
       recent_(kRecentSlots),
       invalidated_at_(runtime.now.at),
-      ready_at_(runtime.now.at + 5 * kTick) {
+      ready_at_(runtime.now.at + kStartMax),
+      answers_at_(ready_at_) {
   if (cluster.view) layout_and_flush_ = {cluster.view->layout_epoch(), cluster.view->last_flush()};
   runtime_.reply_hook = std::bind_front(&Tracker::on_reply, this);
   timer_ = runtime_.deadlines.set(runtime_.now.at, *this, 0);
@@ -76,7 +77,8 @@ void Tracker::on_track(RequestId id, const TrackRequest& request) {
   for (const std::string& prefix : request.prefixes)
     listeners_[prefix.size()][prefix].insert(connection);
   starting_.push_back(id);
-  if (runtime_.now.at >= ready_at_) answer_starting();
+  if (!request.prefixes.empty() && feeds_.want_reads()) answers_at_ = runtime_.now.at + kStartMax;
+  if (runtime_.now.at >= answers_at_) answer_starting();
 }
 
 // It stays among the readers of its keys, where it is passed over.
@@ -92,7 +94,7 @@ void Tracker::end(uint32_t connection) {
 }
 
 void Tracker::answer_starting() {
-  ready_at_ = runtime_.now.at;
+  ready_at_ = answers_at_ = runtime_.now.at;
   for (const RequestId id : std::exchange(starting_, {}))
     runtime_.env.answer(id, TextReply{"+OK\r\n"});
 }
@@ -166,6 +168,7 @@ void Tracker::on_journal(const pb::Envelope& message) {
 
 void Tracker::on_change(NodeId owner, const ChangeHead& change, std::string_view key) {
   const uint64_t stamp = change.stamp;
+  if (stamp == kReadStamp) return on_listed_read(change, key);
   Recent& recent = recent_[KeyHash()(key) % kRecentSlots];
   recent = {++news_, std::max(recent.stamp, stamp)};
   const uint32_t author = change.is_fresh != 0 && change.node == cluster_.self.value
@@ -193,6 +196,12 @@ void Tracker::on_change(NodeId owner, const ChangeHead& change, std::string_view
   }
 }
 
+void Tracker::on_listed_read(const ChangeHead& read, std::string_view key) {
+  const uint64_t stamp = is_ordered_stamp(read.hlc) ? read.hlc : 0;
+  if (!has_listeners(key) || (stamp != 0 && tally_.is_outdated(key, stamp))) return;
+  remember(key, stamp, read.expires_at_ms, 0);
+}
+
 void Tracker::on_records(NodeId owner) {
   if (feeds_.hears(owner)) return;
   doubted_until_ = ++news_;
@@ -203,6 +212,8 @@ void Tracker::on_event(Feeds::Event event) {
   // It may have read before its journal began, and its answer be under way.
   if (event == Feeds::Event::kGained) doubted_until_ = ++news_;
   if (event == Feeds::Event::kLost) invalidate_all();
+  // A client in mode BCAST has begun without this owner's reads.
+  if (event == Feeds::Event::kListsReads && starting_.empty()) invalidate_all();
 }
 
 // An epoch that only sets the classes of notifications changes no key and no owner.
@@ -214,7 +225,7 @@ void Tracker::on_view_changed() {
 void Tracker::on_deadline(uint64_t /*cookie*/) {
   const Instant now = runtime_.now.at;
   timer_ = runtime_.deadlines.set(now + kTick, *this, 0);
-  if (now >= ready_at_) answer_starting();
+  if (now >= answers_at_) answer_starting();
   if (cluster_.view == nullptr) return;
   on_event(feeds_.on_tick());
   // Reads fail here, but a client in mode BCAST may read elsewhere.

@@ -49,6 +49,7 @@ class Tracker final : public Part {
 
  private:
   static constexpr Duration kTick = std::chrono::milliseconds(100);
+  static constexpr Duration kStartMax = 5 * kTick;
   static constexpr size_t kRecentSlots = 1 << 15;
 
   struct Client {
@@ -73,6 +74,8 @@ class Tracker final : public Part {
   void on_reply(RequestId id, Reply&& reply);
   void on_read(uint32_t connection, const pb::UsedKey& read, uint64_t since);
   void on_change(NodeId owner, const ChangeHead& change, std::string_view key);
+  // An owner has answered a read of a record with a lifetime, for a client of any daemon.
+  void on_listed_read(const ChangeHead& read, std::string_view key);
   void on_event(Feeds::Event event);
   // Keeps the table within its memory.
   void remember(std::string_view key, uint64_t stamp, uint64_t expires_at_ms, uint32_t reader);
@@ -108,6 +111,7 @@ class Tracker final : public Part {
   bool is_in_doubt_ = false;         // everything is invalidated at the next tick
   Instant invalidated_at_;           // everything
   Instant ready_at_;                 // clients wait no longer for the owners to be heard
+  Instant answers_at_;               // the same, or later for the first client in mode BCAST
   std::vector<RequestId> starting_;  // that wait for it
   std::pair<uint64_t, uint64_t> layout_and_flush_{};  // the epochs of the view
   Deadlines::Handle timer_ = 0;

@@ -12,6 +12,9 @@ constexpr uint64_t kUnorderedStamp = UINT64_MAX;
 constexpr bool is_ordered_stamp(uint64_t stamp) {
   return stamp % 2 == 0;
 }
+// With this stamp an entry tells of no change, but that a record with a lifetime was read. The
+// record's own stamp is then in `hlc`. To older releases such an entry is no news.
+constexpr uint64_t kReadStamp = 0;
 
 #pragma pack(push, 1)
 
