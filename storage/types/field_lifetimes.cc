@@ -31,34 +31,6 @@ std::vector<tree::Entry> entry_at(OrderedMap& map, size_t rank) {
   return map.range(rank, rank + 1, unlimited);
 }
 
-// It reads only the entries by expiry, which lie together, and no page of a value.
-OrderedMap::Fault remove_ended(OrderedMap& map, std::string_view key, std::string_view root,
-                               PageSource& pages) {
-  constexpr size_t kFieldsMax = 512;
-  constexpr uint64_t kBytesMax = 1 << 20;
-  Lifetimes& lifetimes = map.changed_lifetimes();
-  const size_t first = first_by_expiry(map);
-  for (size_t count = std::min<size_t>(lifetimes.ended, kFieldsMax);; count /= 2) {
-    OrderedMap reader(key, root, &pages);
-    uint64_t bytes_left = count > 1 ? kBytesMax : UINT64_MAX;
-    const std::vector<tree::Entry> ended = reader.range(first, first + count, bytes_left);
-    if (reader.fault() == OrderedMap::Fault::kReadsTooMuch && count > 1) continue;
-    uint64_t bytes = 0;
-    for (size_t i = 0; i < ended.size() && bytes < kBytesMax; ++i) {
-      std::string_view size = ended[i].value;
-      const uint64_t value_bytes = take_varint(size).value_or(0);
-      const std::string_view name_key = tree::name_key_in(ended[i].key);
-      map.erase_of_size(name_key, value_bytes);
-      map.erase_of_size(tree::lifetime_key(name_key), sizeof(uint64_t));
-      map.erase(ended[i].key, ended[i].value);
-      --lifetimes.count;
-      --lifetimes.ended;
-      bytes += name_key.size() + value_bytes;
-    }
-    return reader.fault();
-  }
-}
-
 // Buffers keep what was erased, and a checkpoint the pages that it has replaced, until later
 // writes. Those may never come, so a small rest of a tree becomes a new root, and all its pages go.
 OrderedMap::Fault shrink(std::string_view key, std::string& root, PageSource& pages) {
@@ -94,6 +66,34 @@ uint64_t stamp_expiry(std::string& hash, uint64_t key_expiry_ms) {
   return key_expiry_ms != 0 ? std::min(key_expiry_ms, lifetimes.last_ms) : lifetimes.last_ms;
 }
 
+// It reads only the entries by expiry, which lie together, and no page of a value.
+OrderedMap::Fault remove_ended(const Removal& removal, OrderedMap& map, std::string_view key,
+                               std::string_view root, PageSource* pages,
+                               const tree::Layers& layers) {
+  Lifetimes& lifetimes = map.changed_lifetimes();
+  const size_t first = first_by_expiry(map);
+  for (size_t count = removal.fields_max;; count /= 2) {
+    OrderedMap reader(key, root, pages, layers);
+    uint64_t bytes_left = count > 1 ? removal.bytes_max : UINT64_MAX;
+    const std::vector<tree::Entry> ended = reader.range(first, first + count, bytes_left);
+    if (reader.fault() == OrderedMap::Fault::kReadsTooMuch && count > 1) continue;
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < ended.size() && bytes < removal.bytes_max; ++i) {
+      const std::string_view name_key = tree::name_key_in(ended[i].key);
+      if (removal.is_changed && removal.is_changed(name_key)) continue;
+      std::string_view size = ended[i].value;
+      const uint64_t value_bytes = take_varint(size).value_or(0);
+      map.erase_of_size(name_key, value_bytes);
+      map.erase_of_size(tree::lifetime_key(name_key), sizeof(uint64_t));
+      map.erase(ended[i].key, ended[i].value);
+      --lifetimes.count;
+      if (--lifetimes.ended == 0) lifetimes.ended_ms = 0;
+      bytes += name_key.size() + value_bytes;
+    }
+    return reader.fault();
+  }
+}
+
 Result<EndedFields> end_fields(std::string_view key, std::string_view root, uint64_t past_ms,
                                bool may_remove, PageSource& pages) {
   using enum OrderedMap::Fault;
@@ -110,7 +110,12 @@ Result<EndedFields> end_fields(std::string_view key, std::string_view root, uint
   EndedFields result{{}, lifetimes.ended > map.lifetimes().ended};
   OrderedMap::Fault fault = map.fault();
   const bool removes = fault == kNone && may_remove && lifetimes.ended > 0;
-  if (removes) fault = remove_ended(map, key, root, pages);
+  if (removes) {
+    constexpr size_t kFieldsMax = 512;
+    constexpr uint64_t kBytesMax = 1 << 20;
+    const Removal removal{std::min<size_t>(lifetimes.ended, kFieldsMax), kBytesMax};
+    fault = remove_ended(removal, map, key, root, &pages);
+  }
   if (lifetimes.ended == 0) lifetimes.ended_ms = 0;
   if (fault == kNone) result.root = map.changed_root();
   if (fault == kNone && removes && lifetimes.ended == 0) fault = shrink(key, result.root, pages);

@@ -50,6 +50,21 @@ struct EndedFields {
 Result<EndedFields> end_fields(std::string_view key, std::string_view root, uint64_t past_ms,
                                bool may_remove, PageSource& pages);
 
+// How many of the fields that have ended are removed, those that ended first. The removal stops
+// behind the field with which names and values reach `bytes_max`.
+struct Removal {
+  size_t fields_max = 0;
+  uint64_t bytes_max = 0;
+  // Whether the caller has noted a change of the field with this tree::name_key(). Such a field
+  // counts among `fields_max`, and is left alone.
+  std::function<bool(std::string_view name_key)> is_changed{};
+};
+// Notes the removal in `map`, which was made of the arguments that follow it. REQUIRES: at least
+// `fields_max` fields of that root have ended.
+tree::OrderedMap::Fault remove_ended(const Removal& removal, tree::OrderedMap& map,
+                                     std::string_view key, std::string_view root, PageSource* pages,
+                                     const tree::Layers& layers = {});
+
 // ---- Single fields
 
 struct HashField {

@@ -9,6 +9,8 @@
 namespace torc::node::commands {
 namespace {
 
+constexpr uint64_t kWorkPerField = 40;
+
 void sort_distinct(Elements& names) {
   std::ranges::sort(names, storage::precedes_in_set);
   names.erase(std::unique(names.begin(), names.end()), names.end());
@@ -252,8 +254,27 @@ void Dictionary::set_field(std::string_view name, const std::optional<storage::H
   edit.after = field;
 }
 
+void Dictionary::make_room() {
+  constexpr uint64_t kBytesMax = 32 << 20;
+  const storage::tree::Lifetimes& before = map_->lifetimes();
+  if (before.ended == 0) return;
+  // An edit of an ended field replaces or removes it, but may take a place among the first.
+  const auto needs_place = [&](const Edit& edit) {
+    return edit.stored ? before.has_ended(edit.stored->expiry_ms) : edit.after.has_value();
+  };
+  const storage::Removal removal{
+      .fields_max = std::min<size_t>(std::ranges::count_if(edits_, needs_place), before.ended),
+      .bytes_max = kBytesMax,
+      .is_changed = [this](std::string_view name_key) {
+        return edited_index_.find(storage::tree::name_in(type_, name_key)).has_value();
+      }};
+  if (removal.fields_max == 0 || !call_.spend(kWorkPerField * removal.fields_max)) return;
+  const Key& key = call_.key(word_);
+  report(storage::remove_ended(removal, *map_, key.key_of_pages(), bytes_, call_.keyspace.pages,
+                               key.state.layers));
+}
+
 void Dictionary::store_fields() {
-  constexpr uint64_t kWorkPerField = 40;
   const auto first = std::ranges::find(edits_, true, &Edit::is_set);
   if (first == edits_.end() || !call_.spend(kWorkPerField * edits_.size())) return;
   if (!map_ && !first->after) {
@@ -276,6 +297,7 @@ void Dictionary::store_fields() {
     storage::change_field(*map_, storage::tree::name_key(type_, edited_[i]), edits_[i].stored,
                           edits_[i].after);
   }
+  make_room();
   store_changes();
 }
 

@@ -53,6 +53,8 @@ class Dictionary : public StoredCollection {
   };
 
   Edit& edit_of(std::string_view name);
+  // Removes as many ended fields as the edits add, so that no writer can outrun their removal.
+  void make_room();
   // Of the field with this key in the tree.
   uint64_t expiry_of(std::string_view key);
   bool has_ended(std::string_view key);

@@ -77,6 +77,8 @@ class StoredCollection {
   // Before changes of about so many bytes are noted. Refuses too many.
   bool may_change(uint64_t bytes);
   void store_changes();
+  // Passes a fault on to the call.
+  void report(storage::tree::OrderedMap::Fault fault);
 
   Call& call_;
   const size_t word_;
@@ -88,7 +90,6 @@ class StoredCollection {
  private:
   // Passes the map's fault on to the call.
   void report_fault() { report(map_->fault()); }
-  void report(storage::tree::OrderedMap::Fault fault);
   bool spend_descent();
   // Calls `read` with the bytes of pages that it may go through, unless the call fails before.
   template <typename Read>
