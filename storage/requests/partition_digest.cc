@@ -48,7 +48,10 @@ void PartitionDigest::add(uint32_t position, std::string_view engine_key, std::s
       (logs_a_value(record) && !record.is_live(now_ms))) {
     note_leftover(leftovers, std::string(key), record.version.hlc);
   } else if (!record.tombstone && is_page_key(key)) {
-    note_leftover(leftovers, page_key(generation_of_page(key), 0), record.version.hlc);
+    const Generation generation = generation_of_page(key);
+    note_leftover(leftovers, page_key(generation, 0), record.version.hlc);
+    if (const uint64_t spill = spill_of(number_of_page(key)); spill != 0)
+      note_leftover(leftovers, page_key(generation, spill), record.version.hlc);
   } else if (record.type != ValueType::kString && record.is_live(now_ms)) {
     if (const uint64_t id = generation_of(record.value); id != 0) {
       const Generation named{decode_data_key(engine_key)->partition, id, std::string(key)};

@@ -16,7 +16,8 @@ namespace torc::storage {
 
 // What may need to be finished or deleted, with its newest version (HLC): the keys of intents,
 // decisions and dead records that log a value, and for the pages of each generation the key of its
-// page 0. A generation that its key here names has kInUse.
+// page 0. A generation that its key here names has kInUse. Each spill (tree/pages.h) is listed too,
+// by the key of its first page.
 constexpr uint64_t kInUse = UINT64_MAX;
 using Leftovers = std::map<std::string, uint64_t>;
 

@@ -172,8 +172,7 @@ class Checkpointer {
   // Of a root that no record can hold. Other roots may come from the same base, and any may win, so
   // its pages get numbers that none of those has.
   std::unique_ptr<Draft> spill(uint64_t random) {
-    constexpr int kCounterBits = 20;
-    next_spilled_ = random << kCounterBits | uint64_t{1} << 63;
+    next_spilled_ = random << kSpillCounterBits | kSpillBit;
     const SortedRun& changes = base_.node.entries;
     auto top = draft_of({.height = base_.node.height, .children = base_.node.children});
     for (size_t begin = 0; begin < changes.size() && !is_damaged_; begin += kSliceEntries) {

@@ -63,6 +63,14 @@ bool needs_checkpoint(std::string_view collection);
 // Whether it needs one before it is stored: it has no pages yet, or is too large for a record.
 bool needs_paging(std::string_view collection);
 
+// The pages of one spill have numbers with the top bit set, which differ only in so many low bits.
+constexpr int kSpillCounterBits = 20;
+constexpr uint64_t kSpillBit = uint64_t{1} << 63;
+// The first number of the spill that has made this one; 0 if none has.
+constexpr uint64_t spill_of(uint64_t number) {
+  return number >= kSpillBit ? number >> kSpillCounterBits << kSpillCounterBits : 0;
+}
+
 struct Checkpoint {
   struct Page {
     PageId id;

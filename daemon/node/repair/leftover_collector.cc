@@ -4,14 +4,27 @@
 #include <utility>
 
 #include "daemon/node/repair/next_range.h"
+#include "daemon/node/repair/spill_search.h"
 #include "storage/common/hlc.h"
 #include "storage/transactions/decision.h"
 #include "storage/types/collection.h"
 
 namespace torc::node {
+namespace {
+
+bool is_root_of(const storage::Generation& generation, const RecordReply& record) {
+  return record.found && storage::is_collection(record.type) &&
+         storage::generation_of(record.value()) == generation.id;
+}
+
+}  // namespace
 
 void LeftoverCollector::note(uint32_t partition, storage::Leftovers found) {
   std::erase_if(found, [](const auto& one) { return one.second == storage::kInUse; });
+  if (const auto won = won_.find(partition); won != won_.end()) {
+    std::erase_if(won->second, [&](const std::string& spill) { return !found.contains(spill); });
+    for (const std::string& spill : won->second) found.erase(spill);
+  }
   if (found.empty()) {
     found_.erase(partition);
     return;
@@ -74,7 +87,7 @@ LeftoverCollector::Keys LeftoverCollector::take_next(Place& place) {
 }
 
 Task<bool> LeftoverCollector::finish(uint32_t partition, Keys keys) {
-  if (storage::is_page_key(keys.front())) return finish_generations(partition, std::move(keys));
+  if (storage::is_page_key(keys.front())) return finish_pages(partition, std::move(keys));
   if (storage::is_decision_key(keys.front())) return finish_decision(keys.front());
   return rewrite_all(std::move(keys));
 }
@@ -105,30 +118,68 @@ Task<bool> LeftoverCollector::finish_decision(std::string key) {
   }
 }
 
-// Their pages were stored under ballots that this daemon has seen. So behind a fence no root that
-// names them can win any more, unless it is the one that was found.
-Task<bool> LeftoverCollector::finish_generations(uint32_t partition, Keys pages) {
-  const auto how =
-      runtime_.keeps(Rule::kFenceGeneration) ? Command::Rewrite::kFence : Command::Rewrite::kNone;
-  std::set<storage::Generation> dead;
+// Leftover pages were stored under ballots that this daemon has seen. So behind a fence no root
+// that names them can win any more, unless it is the one that was found, or comes from that.
+Command LeftoverCollector::fence(const std::string& key) const {
+  return rewrite(key, runtime_.keeps(Rule::kFenceGeneration) ? Command::Rewrite::kFence
+                                                             : Command::Rewrite::kNone);
+}
+
+Task<bool> LeftoverCollector::finish_pages(uint32_t partition, Keys pages) {
+  Dead dead;
+  std::map<storage::Generation, std::set<uint64_t>> spills;
   Healer::Window fences(healer_, kRunningMax);
   for (const std::string& page : pages) {
     const storage::Generation generation = storage::generation_of_page(page);
-    const auto judge = [&dead, generation](const Reply& reply) {
+    if (const uint64_t spill = storage::number_of_page(page); spill != 0) {
+      spills[generation].insert(spill);
+      continue;
+    }
+    const auto judge = [&dead, page, generation](const Reply& reply) {
       const auto* const root = std::get_if<RecordReply>(&reply);
-      if (root != nullptr && (!root->found || !storage::is_collection(root->type) ||
-                              storage::generation_of(root->value()) != generation.id)) {
-        dead.insert(generation);
-      }
+      if (root != nullptr && !is_root_of(generation, *root)) dead.insert(page);
       return has_succeeded(reply);
     };
-    if (!co_await fences.add(rewrite(generation.key, how), judge)) break;
+    if (!co_await fences.add(fence(generation.key), judge)) break;
   }
   if (!co_await fences.join()) co_return false;
-  co_return co_await delete_pages(partition, std::move(dead));
+  bool has_judged_all = true;
+  for (const auto& [generation, numbers] : spills) {
+    if (!co_await judge_spills(generation, numbers, dead)) has_judged_all = false;
+  }
+  const bool has_deleted = co_await delete_pages(partition, std::move(dead));
+  co_return has_deleted&& has_judged_all;
 }
 
-Task<bool> LeftoverCollector::delete_pages(uint32_t partition, std::set<storage::Generation> dead) {
+// A root takes the number of a spilled page only from its own base, where that is a child or free.
+// So if the root behind a fence names no page of a spill, no later root does.
+Task<bool> LeftoverCollector::judge_spills(storage::Generation generation,
+                                           std::set<uint64_t> spills, Dead& dead) {
+  constexpr int kRootsMax = 8;
+  SpillSearch search(runtime_, generation, spills);
+  for (int roots = 0; roots < kRootsMax; ++roots) {
+    const Reply reply = co_await healer_.run(fence(generation.key));
+    const auto* const root = std::get_if<RecordReply>(&reply);
+    if (root == nullptr) co_return false;
+    if (!is_root_of(generation, *root)) co_return true;  // the spills go with their generation
+    if (!co_await search.search(root->value())) continue;
+    for (const uint64_t spill : spills) {
+      std::set<std::string>& verdict =
+          search.unnamed().contains(spill) ? dead : won_[generation.partition];
+      verdict.insert(storage::page_key(generation, spill));
+    }
+    co_return true;
+  }
+  co_return false;
+}
+
+Task<bool> LeftoverCollector::delete_pages(uint32_t partition, Dead dead) {
+  const auto is_dead = [&dead](std::string_view page) {
+    const storage::Generation generation = storage::generation_of_page(page);
+    const uint64_t spill = storage::spill_of(storage::number_of_page(page));
+    return dead.contains(storage::page_key(generation, 0)) ||
+           dead.contains(storage::page_key(generation, spill));
+  };
   constexpr uint32_t kKeysAtOnce = 1000;
   storage::ReadRange read{partition, 0, kKeysAtOnce, UINT32_MAX};
   for (bool has_more = !dead.empty(); has_more;) {
@@ -137,7 +188,7 @@ Task<bool> LeftoverCollector::delete_pages(uint32_t partition, std::set<storage:
     const auto& range = std::get<storage::ReadRangeResult>(result.value);
     Healer::Window deletions(healer_, kRunningMax);
     for (const auto& [key, record] : range.keys) {
-      if (!storage::is_page_key(key) || !dead.contains(storage::generation_of_page(key)) ||
+      if (!storage::is_page_key(key) || !is_dead(key) ||
           !is_key(*storage::RecordView::parse(record))) {
         continue;
       }
