@@ -5,6 +5,7 @@
 #include <random>
 #include <string>
 
+#include "storage/tree/node.h"
 #include "tests/scenarios/expiry_story.h"
 #include "tests/scenarios/write_story.h"
 
@@ -100,6 +101,35 @@ TEST_CASE("fields: those that expire give their space back unread") {
     story.run_for(seconds(90));
     CHECK(story.stored_bytes() < 1000);
     CHECK(story.run(2, {"HGETALL", "h"}) == "lasting v");
+  }
+}
+
+TEST_CASE("fields: writers that never pause cannot outrun the removal of those that have ended") {
+  constexpr size_t kFields = 3000;
+  constexpr size_t kRounds = 8;
+  for (const bool is_transaction : {false, true}) {
+    CAPTURE(is_transaction);
+    Story story({.summary_bytes_min = node::kSmallBytesMax, .tree = {}});
+    story.form();
+    story.run_for(seconds(10));
+    const auto run = [&](const Words& words) {
+      // The second change of a transaction works on layers.
+      const Words touch{"HINCRBY", "h", "lasting", "1"};
+      return heard_of(story.call(0, is_transaction ? calls_on({"h", "other"}, {touch, touch, words})
+                                                   : calls_on({"h"}, {touch, words})));
+    };
+    for (size_t round = 0; round < kRounds; ++round) {
+      // Half the names are new, and the others replace fields of the round before, which have
+      // ended.
+      Words words{"HSETEX", "h", "PX", "1", "FIELDS", std::to_string(kFields)};
+      for (size_t i = 0; i < kFields; ++i)
+        words.insert(words.end(), {std::to_string(round * kFields / 2 + i), "v"});
+      REQUIRE(run(words).ends_with(" 1"));
+      const auto root = std::get<node::RecordReply>(*story.get(0, "h"));
+      CHECK(storage::tree::lifetimes_in(root.value()).count <= kFields);
+      story.run_for(milliseconds(200));
+    }
+    CHECK(heard_of(story.call(1, call_request({"HKEYS", "h"}))) == "lasting");
   }
 }
 

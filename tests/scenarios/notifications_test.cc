@@ -105,6 +105,26 @@ struct NotificationsStory : MoveStory {
   std::map<std::string, Instant> due_at;
 };
 
+TEST_CASE("notifications: a daemon that drains waits for a subscriber's daemon that has paused") {
+  constexpr size_t kWrites = 20;
+  NotificationsStory story({});
+  story.configure(0, "KA");
+  story.subscribe(1);
+  story.node(1).pause();
+  for (size_t n = 0; n < kWrites; ++n) REQUIRE(story.set(0, "k", "v") == "OK");
+  story.node(0).drain();
+  SUBCASE("it comes back") {
+    story.run_for(seconds(1));
+    story.node(1).resume();
+    story.run_for(milliseconds(500));
+    CHECK(story.events[1]["k"] == Words(kWrites, "set"));
+  }
+  SUBCASE("it stays away") {
+    story.run_for(seconds(5));
+  }
+  CHECK_FALSE(story.node(0).running());
+}
+
 TEST_CASE("notifications: the setting holds at all daemons, and outlasts them") {
   NotificationsStory story({});
   REQUIRE(story.set(0, "k", "v") == "OK");

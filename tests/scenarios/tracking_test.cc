@@ -196,6 +196,39 @@ TEST_CASE("tracking: BCAST tells once of each write with a prefix, and of its ex
   CHECK(story.told_within(seconds(2)) == Words{"b2"});
 }
 
+TEST_CASE("tracking: BCAST tells of the expiry of an older key that is read at another daemon") {
+  constexpr uint32_t kListener = kClient + 1;
+  // The owners' journals are followed before the client in mode BCAST begins, or not.
+  for (const Verb before : {Verb::kOff, Verb::kOn}) {
+    TrackingStory story({before});
+    story.call(1, put_request("string", "v", 5000));
+    story.call(1, put_request("large", std::string(1000, 'v'), 6000));
+    story.call(1, call_request({"HSET", "hash", "lasting", "v"}));
+    story.call(1, call_request({"HSETEX", "hash", "EX", "7", "FIELDS", "1", "f", "v"}));
+    story.call(1, put_request("in script", "v", 8000));
+    story.run_for(seconds(1));
+    REQUIRE(story.call(0, node::TrackRequest{.verb = Verb::kOn, .prefixes = {""}}, kListener));
+    story.read(2, "string");
+    story.read(2, "large");
+    story.call(2, call_request({"HGETALL", "hash"}));
+    const Words keys{"in script", "other"};
+    story.call(2, request_on(keys, {script_step("return redis.call('GET', KEYS[1])", keys)}));
+    CHECK(story.told_within(seconds(3)).empty());
+    CHECK(story.told_within(seconds(6)) == Words{"string", "large", "hash", "in script"});
+  }
+}
+
+TEST_CASE("tracking: BCAST tells of the expiry of a key that is read again after all was invalid") {
+  TrackingStory story({.verb = Verb::kOn, .prefixes = {""}});
+  story.call(1, put_request("k", "v", 20'000));
+  story.node(1).stop();
+  story.start(1);
+  REQUIRE(std::ranges::count(story.told_within(seconds(10)), "(all)") > 0);
+  CHECK(story.read(2, "k") == "v");
+  CHECK(story.told_within(seconds(9)).empty());
+  CHECK(story.told_within(seconds(1) + kPromise) == Words{"k"});
+}
+
 TEST_CASE("tracking: NOLOOP spares a client its own writes, but none that it shares") {
   for (const Words& prefixes : {Words{}, Words{""}}) {
     TrackingStory story({.verb = Verb::kOn, .is_noloop = true, .prefixes = prefixes});

@@ -101,6 +101,7 @@ void SimNode::start() {
   world_.network.set_up(index_);
   node_ = std::make_unique<node::Node>(config_, *this);
   node_->start(now());
+  set_users(users_);
   after_input();
 }
 
@@ -257,6 +258,11 @@ void SimNode::tell_disk_space(node::DiskSpace space) {
 void SimNode::tell_seed_names(std::vector<std::vector<Address>> addresses) {
   node_->on_seed_names(std::move(addresses), now());
   after_input();
+}
+
+void SimNode::set_users(std::optional<uint64_t> digest) {
+  users_ = digest;
+  if (running() && digest) node_->on_users(*digest);
 }
 
 void SimNode::tell_symptom(node::Symptom symptom, bool holds) {

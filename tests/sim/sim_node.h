@@ -85,6 +85,9 @@ class SimNode : public node::Env, public NetworkEndpoint {
   // to, it starts this release if its store is marked with the new format.
   void install_previous_release(bool is_previous) { wants_previous_release_ = is_previous; }
   bool runs_previous_release() const { return config_.newest_version < node::kNewestVersion; }
+  // The digest of its users, as for Node::on_users. Without any, its next life knows nothing of
+  // users.
+  void set_users(std::optional<uint64_t> digest);
   // With an empty disk it joins under this name.
   void rename(std::string name) { config_.name = std::move(name); }
   // The store that it has lost was a copy of the other's.
@@ -150,6 +153,7 @@ class SimNode : public node::Env, public NetworkEndpoint {
   void tell_seed_names(std::vector<std::vector<Address>> addresses);
   void set_purge_age(Duration age) { node_->set_purge_age(age); }
   node::NodeMetrics metrics() const { return node_->metrics(); }
+  bool denies_clients() const { return node_->denies_clients(); }
   pb::Place place() const { return node_->place(); }
 
   // From its next start on it gives this address, and listens where it did.
@@ -194,6 +198,7 @@ class SimNode : public node::Env, public NetworkEndpoint {
 
   World world_;
   node::NodeConfig config_;
+  std::optional<uint64_t> users_;
   PlantedBug bug_;
   Random random_;
   Random chaos_;  // the machine's own chance, apart from the Node's

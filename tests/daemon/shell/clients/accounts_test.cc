@@ -47,6 +47,26 @@ TEST_CASE("password: the hash is salted, others' hashes are read, and only the p
   CHECK_FALSE(is_password("", kCheapHash));
 }
 
+TEST_CASE("accounts: the digest follows users, rights and salts, but no password and no order") {
+  const auto digest = [](const std::string& toml) { return digest_of(parse_users(toml)->users); };
+  const std::string hash = kCheapHash;
+  const std::string both = line("a", hash) + line("b", hash);
+  CHECK(digest(both) == digest("# a comment\n" + line("b", hash) + line("a", hash)));
+
+  std::string other_password = hash;
+  other_password[hash.rfind('$') + 1] = 'A';
+  CHECK(digest(both) == digest(line("a", hash) + line("b", other_password)));
+
+  std::string other_salt = hash;
+  other_salt[hash.find("U29k")] = 'A';
+  for (const std::string& other : {std::string(), line("c", hash), line("b", other_salt),
+                                   line("b", hash, R"(rights = ["write"], keys = ["*"])"),
+                                   line("b", hash, R"(rights = ["read"], keys = ["b*"])")}) {
+    CAPTURE(other);
+    CHECK(digest(both) != digest(line("a", hash) + other));
+  }
+}
+
 TEST_CASE("password: what is no hash fits no password, whatever it asks for") {
   for (const char* text : {"", "secret", "$scrypt$", "$scrypt$ln=30,r=8,p=1$AAAA$AAAA",
                            "$scrypt$ln=10,r=8,p=99999$AAAA$AAAA", "$scrypt$ln=10,r=8,p=1$AAAA$",
