@@ -596,7 +596,7 @@ void Node::Impl::follow_catch_up() {
 void Node::Impl::on_state_ready() {
   cluster_.self = state_.id();
   config_.name = state_.name();
-  marker_.start(state_.format());
+  marker_.start(state_.format(), state_.topology().has_value());
   clock_.start(state_.hlc_ceiling());
   expiry_clock_.start(state_.expiry_floor(), state_.majority_floor());
   fence_.start(state_.closed());

@@ -147,10 +147,10 @@ TEST_CASE("upgrade rules: a member that was out counts as down until it is upgra
     REQUIRE(story.finalize() == "OK");
 
     story.start(3);
-    const uint64_t epoch = story.newest_epoch();
+    const uint64_t epoch = story.node(0).metrics().epoch;
     CHECK_FALSE(
         story.run_until([&] { return story.node(0).metrics().members_alive > 3; }, seconds(60)));
-    CHECK(story.newest_epoch() == epoch);
+    CHECK(story.node(0).metrics().epoch == epoch);
 
     story.upgrade({3});
     CHECK(story.run_until([&] { return story.version(3) == node::kNewestVersion; }, seconds(60)));

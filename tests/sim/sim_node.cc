@@ -390,7 +390,9 @@ bool SimNode::send(const Address& to, node::Channel channel, const pb::Envelope&
                                 message.gossip().topology_digest());
   }
   check_clock(message);
+  // The mark is stored with the epoch, so it is late wherever that is.
   if (message.version() > node::kOldestVersion && message.has_gossip() &&
+      config_.rules.keeps(node::Rule::kSyncedAdoption) &&
       disk_.format() < node::format_of(message.version())) {
     world_.host.on_violation(index_, "it speaks the new version, but its store is not marked");
   }

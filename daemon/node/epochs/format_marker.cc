@@ -5,7 +5,8 @@
 
 namespace torc::node {
 
-void FormatMarker::start(uint32_t format) {
+void FormatMarker::start(uint32_t format, bool has_epoch) {
+  if (!has_epoch) stored_version_ = kOldestVersion;
   marked_ = format >= format_of(kNewestVersion) ? kNewestVersion : kOldestVersion;
 }
 
@@ -13,7 +14,11 @@ void FormatMarker::start(uint32_t format) {
 // release has stored, as one of its founders can, leaves anything to do here.
 void FormatMarker::on_view_changed() {
   if (!runtime_.keeps(Rule::kHoldBackNew)) mark(runtime_.config.newest_version);
-  if (runtime_.keeps(Rule::kMarkBeforeUse)) mark(cluster_.view->version());
+  if (!runtime_.keeps(Rule::kMarkBeforeUse)) return;
+  const uint32_t version = cluster_.view->version();
+  if (!stored_version_) stored_version_ = version;
+  if (version > *stored_version_) marked_ = version;
+  mark(version);
 }
 
 void FormatMarker::on_order(const pb::Envelope& message) {

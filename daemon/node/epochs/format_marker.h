@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "daemon/node/base/runtime/runtime.h"
 #include "daemon/node/base/state/cluster_state.h"
@@ -15,8 +16,8 @@ class FormatMarker {
   FormatMarker(Runtime& runtime, const ClusterState& cluster)
       : runtime_(runtime), cluster_(cluster) {}
 
-  // `format` is what the store was marked with at the start.
-  void start(uint32_t format);
+  // Takes what the store held at the start: its mark, and whether an epoch.
+  void start(uint32_t format, bool has_epoch);
   // REQUIRES for the rest: this daemon is a member.
   void on_view_changed();
   void on_order(const pb::Envelope& message);
@@ -34,6 +35,7 @@ class FormatMarker {
   Runtime& runtime_;
   const ClusterState& cluster_;
   uint32_t marked_ = kOldestVersion;
+  std::optional<uint32_t> stored_version_;  // of the epoch that the store held at the start
   bool is_marking_ = false;
 };
 

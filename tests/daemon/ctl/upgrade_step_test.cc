@@ -68,9 +68,15 @@ TEST_CASE("upgrade step: an open upgrade is finalized before the tool's release 
 
 TEST_CASE("upgrade step: no restart is safe while a member is silent or copies may differ") {
   Json status = new_status({kNew, kOld, kOld});
-  SUBCASE("silent") { status["members"][0]["keys"] = nullptr; }
-  SUBCASE("comparing") { status["to_compare"] = 3; }
-  SUBCASE("a clock") { status["conditions"] = {{{"id", "clock_off"}, {"text", "n1 is ahead"}}}; }
+  SUBCASE("silent") {
+    status["members"][0]["keys"] = nullptr;
+  }
+  SUBCASE("comparing") {
+    status["to_compare"] = 3;
+  }
+  SUBCASE("a clock") {
+    status["conditions"] = {{{"id", "clock_off"}, {"text", "n1 is ahead"}}};
+  }
   const UpgradeStep step = next_upgrade_step(status, kNew);
   CHECK(step.kind == Kind::kWait);
   CHECK_FALSE(step.obstacle.empty());

@@ -150,7 +150,7 @@ TEST_CASE("peer transport: whoever does not speak the protocol is told so, close
             "clients connect to"},
         Row{std::move(lies), node::FrameError::kTooLong, "longer than its cap"},
         Row{std::move(damaged), node::FrameError::kChecksum, "checksum"},
-        Row{std::move(newer), node::FrameError::kVersion, "speaks version 11 of the protocol"},
+        Row{std::move(newer), node::FrameError::kVersion, "speaks versions 11 and 12"},
         Row{frame_of(message(1), kCluster + 1), node::FrameError::kCluster, "another cluster"}}) {
     CAPTURE(node::to_string(row.error));
     Stranger stranger(loop, to, row.bytes);
