@@ -50,9 +50,14 @@ TEST_CASE("full disks: refused pops take no job, and the check notices if they d
   }
   for (const bool has_rule : {true, false}) {
     CAPTURE(has_rule);
-    WriteStory story(has_rule ? node::RuleSet() : node::RuleSet::all_but(rule));
-    check_refusals(story, trouble, Random(1));
-    CHECK_MESSAGE(story.verdict().clean() == has_rule, story.verdict().message());
+    // Jobs are lost only where the coordinators happen to ask the sound owner first.
+    std::string findings;
+    for (uint64_t seed = 1; seed <= 4; ++seed) {
+      WriteStory story(has_rule ? node::RuleSet() : node::RuleSet::all_but(rule));
+      check_refusals(story, trouble, Random(seed));
+      findings += story.verdict().message();
+    }
+    CHECK_MESSAGE(findings.empty() == has_rule, findings);
   }
 }
 
@@ -109,9 +114,10 @@ TEST_CASE(
 TEST_CASE("full disks: a value that is too large for them is refused before it is stored") {
   WriteStory story({}, ClusterOptions().promise_slots, std::chrono::hours(1), node::kSmallBytesMax);
   for (const size_t i : {kB, kC}) story.node(i).tell_disk_space({70 << 20, 400 << 20});
-  story.prepare("k", "small");
+  REQUIRE(answer_to(story, put_request("k", "small")) == "OK");
+  story.run_for(std::chrono::seconds(1));  // all owners have told their room
   CHECK(answer_to(story, put_request("k", std::string(5 << 20, 'v'))) == "DISKFULL");
-  CHECK(story.run_without({kC}, kX, get_request("k")) == "small");
+  CHECK(story.run_without({kC}, kX, get_request("k")).substr(0, 10) == "small");
 }
 
 TEST_CASE("full disks: one of them keeps its reserve while the other owners have room") {

@@ -58,9 +58,16 @@ TEST_CASE("write rules: what a read has from one owner, the next read could miss
   });
 }
 
+// Any other record that too few owners hold is written back before a command builds on it.
+node::Request weak_put(const std::string& key, const std::string& value) {
+  node::Request request = put_request(key, value);
+  std::get<node::PutRequest>(request).level = {node::Level::kOne};
+  return request;
+}
+
 TEST_CASE("write rules: SET NX would fail for a value that nobody can read") {
   check_needed(Rule::kStoreUnlessAgreed, {"0, first", "0, (nothing)"}, [](WriteStory& story) {
-    story.leave_with(kA, kX, put_request("k", "first"));
+    story.leave_with(kA, kX, weak_put("k", "first"));
     return Answers{story.run_without({kC}, kY, setnx_request("k", "second")),
                    story.run_without({kA}, kZ, get_request("k"))};
   });
@@ -162,7 +169,8 @@ TEST_CASE("write rules: merged copies would show a SET that an INCR then passes 
 // C has missed the deletion, and answers before its repair. A answers after the purge.
 TEST_CASE("write rules: an INCR would count on from a value whose deletion was purged") {
   check_needed(Rule::kAskAfterAbsent, {"1", "8"}, [](WriteStory& story) {
-    story.prepare("k", "7");
+    story.run(kA, weak_put("k", "7"));
+    story.run_for(seconds(1));
     story.run_without({kC}, kX, delete_request("k"));
     story.run_for(seconds(60));  // it is old enough
     story.hold_all(kY, {kA, kB});
