@@ -105,7 +105,7 @@ TEST_CASE(
   CHECK(run_script(story, take) == "a");
   CHECK(run_script(story, renew) == "OK");
   CHECK(run_script(story, add) == "DISKFULL");
-  CHECK(answer_to(story, {"DEL", "lock"}) == "1");
+  CHECK(answer_to(story, {"DELEX", "lock", "IFEQ", "a"}) == "1");
   fill_two_disks(story, 7);
   CHECK(run_script(story, take) == "DISKFULL");
   CHECK(answer_to(story, {"LRANGE", "jobs", "0", "-1"}) == "b c");

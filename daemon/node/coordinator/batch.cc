@@ -175,8 +175,8 @@ Task<bool> Batch::run() {
   // came. Before a flush the later ones would turn the store into a timeout. And the later ones
   // might build on a record that is in doubt.
   if (mode == Mode::kWrite && !rounds_.terms.is_shared && !std::exchange(has_gathered_, true) &&
-      (is_transaction_ || (!are_all_blind() && now() >= context_.cluster.flush_expected_until &&
-                           !rows_.front().is_in_doubt))) {
+      (is_transaction_ || (!are_all_blind() && now() >= context_.cluster.flush_expected_until)) &&
+      std::ranges::none_of(rows_, &Row::is_in_doubt)) {
     const size_t before = commands.size();
     coordinator_.gather(*this);
     for (Command& command : std::span(commands).subspan(before)) command.has_joined = true;
@@ -293,8 +293,21 @@ bool Batch::judge_run() {
     }
     assert(!is_ready || run_.need == Run::Need::kNothing);
     if (is_ready && !run_.warning.empty()) runtime_.warn_of_client(run_.warning);
-    return is_ready && is_admitted();
+    return is_ready && is_admitted() && has_room_for_intents();
   }
+  return false;
+}
+
+// A quick run has no permit for what it has made, so its intents count like the records it has
+// read.
+bool Batch::has_room_for_intents() {
+  if (!locks_keys() || run_.memory.bytes() != 0) return true;
+  for (Row& row : rows_) {
+    if (const size_t bytes = key_of(row).record.size(); bytes > row.counted_bytes)
+      count(row, bytes);
+  }
+  if (!must_wait_for_memory()) return true;
+  try_again(kResendAfter);
   return false;
 }
 
@@ -313,6 +326,8 @@ bool Batch::is_admitted() {
     context_.links.note_disagreement(row.round.partition());
     if (rounds_.terms.holds) {
       on_asked(row, News::kBusy);
+    } else if (!are_alike()) {
+      split();
     } else if (admission) {
       run_.restrict_to(*admission);
     } else {

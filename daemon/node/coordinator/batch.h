@@ -108,6 +108,9 @@ class Batch {
   bool judge_run();
   // False: the owners lack the room for its records, so it runs again, or its commands have left.
   bool is_admitted();
+  bool has_room_for_intents();
+  // The transactions of this daemon hold too much together, and this one is not small.
+  bool must_wait_for_memory() const;
   Task<> store();
   void on_stored(Row& row, News news);
   void answer_row(Row& row);

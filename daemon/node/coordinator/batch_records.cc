@@ -187,6 +187,7 @@ void Batch::judge_promise(Row& row) {
     const Admission admission = rounds_.admission(row, 0).value_or(Admission::kNoGrowth);
     // The other keys of a pipeline may have room.
     if (admission != Admission::kAll && rounds_.terms.holds) return on_asked(row, News::kBusy);
+    if (admission != Admission::kAll && !are_alike()) return split();
     run_.restrict_to(admission);
   }
   take_time(row);
@@ -449,13 +450,17 @@ void Batch::grant(Row& row, Copy& base) {
   row.granted = nullptr;
   more_time_ += 4 * carrying_time(key.base.record.size());
   constexpr size_t kBytesMax = TransactionRequest::kBytesMax;
-  constexpr size_t kAlwaysBytes = 64 << 10;
   if (!count(row, key.base.record.size())) return;
   if (needed_bytes_ > kBytesMax) return fail_alone(too_large_error("read", kBytesMax));
   if (read_bytes_ > 2 * kBytesMax)
     return fail_alone(too_large_error("read or replace", 2 * kBytesMax));
-  if (read_bytes_ > kAlwaysBytes && context_.transaction_bytes > 2 * kBytesMax)
-    try_again(kRetrySoon);
+  if (must_wait_for_memory()) try_again(kRetrySoon);
+}
+
+bool Batch::must_wait_for_memory() const {
+  constexpr size_t kAlwaysBytes = 64 << 10;
+  return read_bytes_ > kAlwaysBytes && context_.transaction_bytes > read_bytes_ &&
+         context_.transaction_bytes > 2 * TransactionRequest::kBytesMax;
 }
 
 bool Batch::count(Row& row, size_t bytes) {

@@ -29,6 +29,13 @@ constexpr uint32_t kVoidRunsMax = 8;
 // For records and answers. A run holds its locks meanwhile, and uses none of a script's time.
 constexpr std::chrono::seconds kWaitingTimeMax{30};
 
+// The record of a single key has a permit of its own.
+bool has_large_intents(const Run& run) {
+  size_t bytes = 0;
+  for (const KeyRun& key : run.keys) bytes += key.is_intent ? key.record.size() : 0;
+  return bytes > kFreeBytes;
+}
+
 }  // namespace
 
 Execution::~Execution() {
@@ -63,14 +70,21 @@ Task<Execution::End> Execution::go() {
   place_ = {};
   if (end_ != End::kDone || run_.need != Run::Need::kNothing || run_.error) co_return end_;
   Pages changed = pages_.take_changes();
+  // A small script has run without a permit. It must not wait for one with all that it has made.
+  size_t page_bytes = 0;
+  for (const PageSet::Page& page : changed) page_bytes += page.bytes ? page.bytes->size() : 0;
+  if (has_script_ && page_bytes > room_bytes()) {
+    const Semaphore& shared = semaphore_for(page_bytes);
+    if (page_bytes <= shared.limit() && !shared.has_room(page_bytes, connection_))
+      co_return End::kBusy;
+    co_await reserve(page_bytes);
+    if (end_ != End::kDone) co_return end_;
+  }
   const bool caches = changed.size() <= kCachedPagesMax;
   co_await store(std::move(changed), caches, run_.admission != Admission::kAll);
   // Behind the other stores, since a checkpoint of this run may have made pages of the source.
   for (PageSet::TreeCopy& tree : pages_.take_copies()) co_await copy(std::move(tree));
-  // The record of a single key has a permit of its own.
-  size_t intent_bytes = 0;
-  for (const KeyRun& key : run_.keys) intent_bytes += key.is_intent ? key.record.size() : 0;
-  if (end_ == End::kDone && intent_bytes > kFreeBytes) run_.memory = std::move(memory_);
+  if (end_ == End::kDone && has_large_intents(run_)) run_.memory = std::move(memory_);
   co_return end_;
 }
 
@@ -254,7 +268,7 @@ Task<> Execution::copy(PageSet::TreeCopy tree) {
     const auto next = tree.walk.next(kCopiedBytesAtOnce);
     Pages pages;
     for (const storage::PageId& id : next.pages) pages.push_back({tree.from, id});
-    memory_ = {};  // others have a turn in between
+    if (!has_large_intents(run_)) memory_ = {};  // others have a turn in between
     pages_ = PageSet();
     co_await fetch(pages, 0, next.bytes, false);
     if (end_ != End::kDone) co_return;

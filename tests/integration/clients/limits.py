@@ -2,6 +2,7 @@
 
 import os
 import re
+import resource
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -85,6 +86,20 @@ class Daemon:
         refusals = [error for error in errors if "nothing has happened" not in str(error)]
         is_served = len(errors) < clients and len(refusals) <= refusals_max
         self.judge(f"{clients} clients: {what}", began, is_served, f"{len(errors)} errors {errors[:1]}")
+
+    def crowd(self, what, commands):
+        """Each command has a connection of its own, and all are sent before a reply is read."""
+        began = self._cpu_seconds()
+        connections = [self.connect() for _ in commands]
+        for connection, words in zip(connections, commands, strict=True):
+            connection.send(encode(*words))
+        errors = []
+        for connection in connections:
+            with connection:
+                while not (replies := connection.receive()):
+                    pass
+            errors += [reply for reply in replies if isinstance(reply, ReplyError)]
+        self.judge(f"{len(commands)} clients: {what}", began, len(errors) < len(commands), f"{len(errors)} errors {errors[:1]}")
 
     def judge(self, what, began, is_right, reply):
         peak_mib = int(re.search(r"VmHWM:\s*(\d+)", (self.process / "status").read_text())[1]) // 1024
@@ -294,10 +309,36 @@ def connections(daemon):
     daemon.serves("unread messages", lambda i: [("PUBLISH", f"channel:{i}", b"x" * MIB)] * 60)
 
 
+# ---- Limits that many clients share
+
+
+@quick
+def small_scripts(daemon):
+    value = "local v = ('x'):rep(1024):rep(480) "
+    for command in ("SET", "RPUSH"):
+        source = value + f"for i = 1, 2 do redis.call('{command}', KEYS[i], v) end"
+        daemon.crowd(f"{command} of 1 MB", [script(source, f"{command}:a{i}", f"{command}:b{i}") for i in range(1500)])
+
+
+@case
+def waiting_clients(daemon):
+    daemon.refuses("channels", *[("SUBSCRIBE", f"{i:1000}") for i in range(200_000)])
+    daemon.refuses("patterns", *[("PSUBSCRIBE", f"{i}*") for i in range(400_000)])
+    daemon.prepare(("SET", "a" * 60_000, 1))
+    daemon.refuses("pattern matching", ("KEYS", "*" + "a" * 30_000 + "b*"))
+    daemon.crowd("blocked commands", [("BLPOP", *[f"{i}:{j:1000}" for j in range(60)], 2) for i in range(3000)])
+    named = [daemon.connect() for _ in range(3000)]
+    for connection in named:
+        connection.command("CLIENT", "SETNAME", "n" * 60_000)
+    daemon.serves("CLIENT LIST", lambda _: [("CLIENT", "LIST"), ("PING",)])
+
+
 def main():
     if sys.argv[1].startswith("--list"):
         print(*(QUICK if sys.argv[1] == "--list-quick" else CASES))
         return
+    _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
     daemon = Daemon(*map(int, sys.argv[2:]))
     CASES[sys.argv[1]](daemon)
     sys.exit(1 if daemon.failures else 0)
