@@ -118,8 +118,10 @@ TEST_CASE("logins: a daemon whose turn never comes stops serving") {
   story.form();
   story.restart_and_wait(0, kUsers);
   story.restart_and_wait(1, kNoUsers);
+  story.run_for(kGrace / 2);
   CHECK(story.service() == "+-++");
-  story.run_for(kGrace);
+  CHECK(story.has_alarm(2));
+  story.run_for(kGrace / 2);
   CHECK(story.service() == "+---");
   CHECK(story.has_alarm(0));
 }

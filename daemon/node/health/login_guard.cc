@@ -109,8 +109,10 @@ void LoginGuard::on_deadline(uint64_t /*cookie*/) {
     return cluster_.named_in_topology(entry.first) == nullptr || !cluster_.is_live(entry.first);
   });
   std::vector<std::string> names;
+  // A daemon without users will deny its clients, of which the operator must hear in time.
+  const Duration patience = runtime_.users_digest == 0 ? kGrace / 5 : kGrace;
   for (const auto& [member, since] : differs_since_) {
-    if (runtime_.now.at >= since + kGrace) names.push_back(cluster_.name_of(member));
+    if (runtime_.now.at >= since + patience) names.push_back(cluster_.name_of(member));
   }
   runtime_.conditions.set_names(Symptom::kOtherUsers, std::move(names));
 }
