@@ -121,6 +121,17 @@ def contention():
             yield from errors
 
 
+def crossed_pipelines():
+    def send_pipelines(number):
+        with connect(number) as client:
+            replies = [client.pipeline([("SET", key, 1) for key in random.choices(KEYS[:100], k=16)]) for _ in range(100)]
+        return [f"SET got {reply}" for reply in itertools.chain(*replies) if reply != OK]
+
+    with ThreadPoolExecutor(50) as pool:
+        for errors in pool.map(send_pipelines, range(50)):
+            yield from errors
+
+
 def watched_lifetime():
     watcher, other, _ = CLIENTS
     end = int(time.time()) + 10_000
