@@ -643,8 +643,9 @@ int main(int argc, char** argv) {
     credentials.password = *password;  // earlier releases have hashed the mark, too
     client = Client::connect(target->endpoints, credentials);
   }
-  // `upgrade --wait` follows a restart, and the daemon may not listen yet.
-  for (int tries = 1; !client && waits && tries < kTriesMax; ++tries) {
+  // `upgrade --wait` follows a restart, and a daemon listens only once it has replayed its log.
+  for (bool has_told = false; !client && waits && client.error().contains("Connection refused");) {
+    if (!std::exchange(has_told, true)) print("waiting: " + client.error() + "\n", stderr);
     std::this_thread::sleep_for(kRetryDelay);
     client = Client::connect(target->endpoints, credentials);
   }

@@ -67,7 +67,8 @@ Outcome wait_until_safe(Client& client) {
   int unsafe_looks = 0;
   for (int safe_looks = 0; safe_looks < kSafeLooks; std::this_thread::sleep_for(kLookInterval)) {
     const auto status = fetch_status(client);
-    if (!status && status.error().starts_with("NO")) return std::unexpected(status.error());
+    if (!status && (status.error().starts_with("NO") || status.error().starts_with("DENIED")))
+      return std::unexpected(status.error());
     const UpgradeStep step =
         status ? next_upgrade_step(*status, version()) : UpgradeStep{.obstacle = status.error()};
     if (step.lacks_spare_copies) return std::unexpected(step.obstacle);

@@ -38,11 +38,14 @@ std::vector<std::string> others_than(const std::string& release, const Json& sta
   return names;
 }
 
+bool is_silent(const Json& member) {
+  return takes_part(member) && member.value("keys", Json()).is_null();
+}
+
 // What keeps the cluster from doing without one more member, apart from a lack of copies.
 std::string obstacle_in(const Json& status) {
   for (const Json& member : status["members"]) {
-    const bool has_answered = !member.value("keys", Json()).is_null();
-    if (takes_part(member) && !has_answered) return text_field(member, "name") + " does not answer";
+    if (is_silent(member)) return text_field(member, "name") + " does not answer";
   }
   if (status.value("settled", Json()) != true)
     return status.at("unsettled_because").at(0).get<std::string>();
@@ -69,16 +72,16 @@ bool has_spare_copies(const Json& status) {
 UpgradeStep next_upgrade_step(const Json& status, const std::string& own_release) {
   UpgradeStep step{.obstacle = obstacle_in(status)};
   uint64_t newest_level = 0;  // the previous release does not tell those of the members
-  bool is_any_marked = false;
+  bool may_be_marked = false;
   for (const Json& member : status["members"]) {
     step.release = newer_of(step.release, text_field(member, "version"));
     newest_level = std::max(newest_level, count_in(member, "feature_level"));
-    is_any_marked |= member.value("is_marked", Json()) == true;
+    may_be_marked |= member.value("is_marked", Json()) == true || is_silent(member);
   }
   const bool is_under_way = !others_than(step.release, status).empty();
   step.is_finalized =
       newest_level == 0 ? !is_under_way : newest_level <= count_in(status, "feature_level");
-  step.can_go_back = !step.is_finalized && !is_any_marked;
+  step.can_go_back = !step.is_finalized && !may_be_marked;
   // An upgrade that has begun is ended first, whatever release this tool has.
   if (step.is_finalized && !is_under_way) step.release = newer_of(step.release, own_release);
   step.outdated = others_than(step.release, status);

@@ -19,7 +19,7 @@ struct UpgradeStep {
   // Some keys have no copy to spare however long one waits, so each restart stops them.
   bool lacks_spare_copies = false;
   bool is_finalized = false;
-  bool can_go_back = false;  // no member has marked its store
+  bool can_go_back = false;  // all members answer, and none has marked its store
 
   std::string to_string() const;
 };

@@ -44,6 +44,7 @@ class RollingUpgrade:
         self._old, self._new = old, new
         self._spare = spare
         self._restarts: list[Restart] = []
+        self._finalized_at = 0  # when that began, in monotonic nanoseconds
         for index in range(1, NODES + 1):
             self._cluster.add(index).programs = old
 
@@ -84,10 +85,11 @@ class RollingUpgrade:
         began = int(self._run.began * 1e9)
         failed = [(each[6], each[0], "a read or write") for each in operations if each[5] != OK]
         for call in self._run.workload_failures:
-            # A client that gives up after 2 s has got no error. And the previous release can end a pipeline with
-            # this one at any time.
-            if call.reply != "silent" and "passed its pipeline" not in call.reply:
-                failed.append((call.node, call.start + began, call.reply))
+            # A client that gives up after 2 s has got no error. And an owner of the previous release can
+            # cause the other one at any time.
+            start = call.start + began
+            if call.reply != "silent" and not ("passed its pipeline" in call.reply and start < self._finalized_at):
+                failed.append((call.node, start, call.reply))
         return [f"n{node} has failed while n{restart.node} was restarted, at {(start - began) / 1e9:.1f} s: {words}"
                 for node, start, words in failed for restart in self._restarts
                 if node != restart.node and restart.start <= start <= restart.end]
@@ -152,7 +154,7 @@ class RollingUpgrade:
 
     def _finalize(self, daemon: Daemon) -> Steps:
         self._say("the upgrade is finalized")
-        start = time.monotonic_ns()
+        start = self._finalized_at = time.monotonic_ns()
         told = json.loads((yield from self._tool("--json", "upgrade", "finalize")))
         if not told["finalized"] or told["can_go_back"] or told["step"] != "done":
             raise UpgradeFailed(f"torc upgrade finalize has told: {told}")

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "daemon/ctl/upgrade_step.h"
+#include "storage/keys/key_codec.h"
 #include "tests/scenarios/story.h"
 #include "tests/sim/simulation.h"
 
@@ -84,6 +85,30 @@ TEST_CASE("upgrade: the tool leads from member to member, and then to finalizing
   CHECK(story.read(2, "k") == "v");
 }
 
+// These two belong with tests/daemon/golden, but need a cluster.
+TEST_CASE("golden results: the hybrid clock is even in a ballot, and odd in a weak write") {
+  UpgradeStory story;
+  for (int turn = 0; turn < 10; ++turn) {
+    for (const bool is_weak : {false, true}) {
+      node::Request request = put_request("k", "v");
+      if (is_weak) std::get<node::PutRequest>(request).level = {node::Level::kOne};
+      CHECK(std::get<node::PutReply>(*story.call(0, request)).version.hlc % 2 == (is_weak ? 1 : 0));
+    }
+  }
+}
+
+TEST_CASE("golden results: a cursor has the partition in its upper half, and a position below") {
+  UpgradeStory story;
+  const uint64_t cursor =
+      uint64_t{story.newest_view()->partition_of("k")} << 32 | storage::position_of("k");
+  const auto keys_from = [&](uint64_t from) {
+    return std::get<node::ScanReply>(*story.call(0, node::ScanRequest{.cursor = from, .level = {}}))
+        .keys;
+  };
+  CHECK(keys_from(cursor) == std::vector<std::string>{"k"});
+  CHECK(keys_from(cursor + 1).empty());
+}
+
 TEST_CASE("upgrade: the tool does not wait for a spare copy that no key has") {
   UpgradeStory story({.nodes = 2});
   CHECK(story.run_until([&] { return story.step().lacks_spare_copies; }, seconds(60)));
@@ -120,6 +145,8 @@ TEST_CASE("upgrade: a member that goes back before it is told to mark stops the 
   CHECK(story.restart_with(2, true));
   CHECK_FALSE(story.restart_with(1, true));
   CHECK(story.read(2, "k") == "v");
+  CHECK(story.finalize() ==
+        "it is not finalized, and n1, n2 can no longer go back: upgrade n3 first");
 
   story.node(2).set_sieve({});
   story.upgrade({2});

@@ -245,7 +245,9 @@ SealedTopology flush_databases(const ClusterView& view, const EpochChange::Flush
 
 SealedTopology finalize(const ClusterView& view, const EpochChange::Finalization& finalization) {
   if (finalization.layout_epoch != view.layout_epoch())
-    return std::unexpected("the topology has changed meanwhile; run torc upgrade finalize again");
+    return std::unexpected(
+        "the topology has changed meanwhile, but the stores are marked and cannot go back; run "
+        "torc upgrade finalize again");
   pb::TopologyBody body = view.topology().next_body();
   body.set_version(finalization.version);
   return seal(body);

@@ -49,14 +49,21 @@ Task<std::optional<EpochChange>> mark_all_stores(Runtime& runtime, const Cluster
   std::optional<StatusReplies> replies = co_await status.ask_cluster(client);
   if (!replies) co_return std::nullopt;
   const auto is_silent = [&](NodeId member) { return !replies->contains(member); };
+  // An earlier attempt may have got as far as the marks.
+  const std::string marked = names_of(cluster, members, [&](NodeId member) {
+    return !is_silent(member) && replies->at(member).marked_version() >= version;
+  });
+  const std::string outcome =
+      marked.empty() ? "nothing has changed: "
+                     : "it is not finalized, and " + marked + " can no longer go back: ";
   if (const std::string silent = names_of(cluster, members, is_silent); !silent.empty()) {
     co_return refuse(ErrorReply::kUnavailable,
-                     "nothing has changed: each member must run, but there is no answer from " +
-                         silent + ". Start it, or remove it if it is lost");
+                     outcome + "each member must run, but there is no answer from " + silent +
+                         ". Start it, or remove it if it is lost");
   }
   const auto is_old = [&](NodeId member) { return replies->at(member).newest_version() < version; };
   if (const std::string old = names_of(cluster, members, is_old); !old.empty())
-    co_return refuse(ErrorReply::kError, "nothing has changed: upgrade " + old + " first");
+    co_return refuse(ErrorReply::kError, outcome + "upgrade " + old + " first");
 
   const auto is_unmarked = [&](NodeId member) {
     return is_silent(member) || replies->at(member).marked_version() < version;
