@@ -37,10 +37,15 @@ Json new_status(const Names& releases) {
   return status;
 }
 
+// Only as text do the numbers get the types that they have in a daemon's answer.
+UpgradeStep step_for(const Json& status, const std::string& own_release) {
+  return next_upgrade_step(Json::parse(status.dump()), own_release);
+}
+
 }  // namespace
 
 TEST_CASE("upgrade step: a newer tool begins an upgrade") {
-  const UpgradeStep step = next_upgrade_step(old_status({kOld, kOld, kOld}), kNew);
+  const UpgradeStep step = step_for(old_status({kOld, kOld, kOld}), kNew);
   CHECK(step.kind == Kind::kUpgrade);
   CHECK(step.release == kNew);
   CHECK(step.outdated == Names{"n1", "n2", "n3"});
@@ -49,7 +54,7 @@ TEST_CASE("upgrade step: a newer tool begins an upgrade") {
 
 TEST_CASE("upgrade step: daemons of both releases lead to the same step") {
   for (const Json& status : {old_status({kNew, kOld, kOld}), new_status({kNew, kOld, kOld})}) {
-    const UpgradeStep step = next_upgrade_step(status, kNew);
+    const UpgradeStep step = step_for(status, kNew);
     CHECK(step.kind == Kind::kUpgrade);
     CHECK(step.outdated == Names{"n2", "n3"});
     CHECK(step.can_go_back);
@@ -58,12 +63,12 @@ TEST_CASE("upgrade step: daemons of both releases lead to the same step") {
 
 TEST_CASE("upgrade step: an open upgrade is finalized before the tool's release is advised") {
   Json status = new_status({kNew, kNew, kNew});
-  CHECK(next_upgrade_step(status, kNext).kind == Kind::kFinalize);
+  CHECK(step_for(status, kNext).kind == Kind::kFinalize);
   status["members"][1]["is_marked"] = true;
-  CHECK_FALSE(next_upgrade_step(status, kNext).can_go_back);
+  CHECK_FALSE(step_for(status, kNext).can_go_back);
   status["feature_level"] = 12;
-  CHECK(next_upgrade_step(status, kNew).kind == Kind::kDone);
-  CHECK(next_upgrade_step(status, kNext).release == kNext);
+  CHECK(step_for(status, kNew).kind == Kind::kDone);
+  CHECK(step_for(status, kNext).release == kNext);
 }
 
 TEST_CASE("upgrade step: no restart is safe while a member is silent or copies may differ") {
@@ -77,7 +82,7 @@ TEST_CASE("upgrade step: no restart is safe while a member is silent or copies m
   SUBCASE("a clock") {
     status["conditions"] = {{{"id", "clock_off"}, {"text", "n1 is ahead"}}};
   }
-  const UpgradeStep step = next_upgrade_step(status, kNew);
+  const UpgradeStep step = step_for(status, kNew);
   CHECK(step.kind == Kind::kWait);
   CHECK_FALSE(step.obstacle.empty());
 }
@@ -85,7 +90,7 @@ TEST_CASE("upgrade step: no restart is safe while a member is silent or copies m
 TEST_CASE("upgrade step: waiting does not help a cluster of two") {
   Json status = new_status({kNew, kOld});
   status["failures_survived"] = 0;
-  const UpgradeStep step = next_upgrade_step(status, kNew);
+  const UpgradeStep step = step_for(status, kNew);
   CHECK(step.lacks_spare_copies);
   CHECK(step.kind == Kind::kUpgrade);
 }
