@@ -14,6 +14,9 @@ namespace {
 constexpr size_t kFreeBytes = 256 << 10;
 // Nor does a script for so many, in its first turn or with a place, since these are few at a time.
 constexpr size_t kSmallScriptBytes = 4 << 20;
+// The permit that keeps first turns few. Else all of a crowd's scripts would have theirs, and hold
+// its memory, before the first that finds no place is dropped.
+constexpr size_t kFirstTurnBytes = 1 << 20;
 // More at once would displace what other commands need from the cache.
 constexpr size_t kCachedPagesMax = 2048;
 constexpr size_t kCopiedBytesAtOnce = 4 << 20;
@@ -103,6 +106,11 @@ Instant Execution::extended_until() const {
 Task<> Execution::run_on_thread(bool may_repeat) {
   using Wish = LongRun::Wish;
   const Semaphore& places = context_.runtime.permits.scripts;
+  if (has_script_ && place_.bytes() == 0) {
+    for (KeyRun& key : run_.keys) std::string().swap(key.record);  // of the void run
+    co_await reserve(kFirstTurnBytes);
+    if (end_ != End::kDone) co_return;
+  }
   pages_.share(context_.page_cache);
   long_run_ = std::make_shared<LongRun>(commands_, std::move(run_), std::move(pages_));
   long_run_->room_bytes = std::max(room_bytes(), has_script_ ? kSmallScriptBytes : 0);
