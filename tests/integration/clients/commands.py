@@ -289,8 +289,11 @@ def costly_instructions():
 
 def script_walls():
     client = Client(3)
-    for name in ("package", "os", "io", "debug", "require", "load", "loadstring", "loadfile", "dofile"):
+    for name in ("package", "io", "debug", "require", "loadfile", "dofile"):
         client.fails("nonexistent global", "EVAL", f"return type({name})", 0)
+    for name in ("load", "loadstring"):
+        client.fails("cannot call", "EVAL", f"return {name}('return 1')", 0)
+    client.gets("nil", "EVAL", "return type(rawget(os, 'execute'))", 0)
     client.fails("bytecode", "EVAL", "\x1bLuaQ\0\1\4\x08\4\x08\0", 0)
     client.fails("bytecode", "SCRIPT", "LOAD", "\x1bLuaQ\0\1\4\x08\4\x08\0")
     client("EVAL", "string.rep = nil redis.call = nil", 0)
