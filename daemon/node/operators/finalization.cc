@@ -25,7 +25,8 @@ std::vector<NodeId> members_to_mark(const ClusterState& cluster) {
 
 // The names of those of the members for which `holds` is true, as "n1, n3".
 template <typename Holds>
-std::string names_of(const ClusterState& cluster, const std::vector<NodeId>& members, Holds holds) {
+std::string names_where(const ClusterState& cluster, const std::vector<NodeId>& members,
+                        Holds holds) {
   std::vector<std::string> names;
   for (const NodeId member : members) {
     if (holds(member)) names.push_back(cluster.name_of(member));
@@ -50,26 +51,26 @@ Task<std::optional<EpochChange>> mark_all_stores(Runtime& runtime, const Cluster
   if (!replies) co_return std::nullopt;
   const auto is_silent = [&](NodeId member) { return !replies->contains(member); };
   // An earlier attempt may have got as far as the marks.
-  const std::string marked = names_of(cluster, members, [&](NodeId member) {
+  const std::string marked = names_where(cluster, members, [&](NodeId member) {
     return !is_silent(member) && replies->at(member).marked_version() >= version;
   });
   const std::string outcome =
       marked.empty() ? "nothing has changed: "
                      : "it is not finalized, and " + marked + " can no longer go back: ";
-  if (const std::string silent = names_of(cluster, members, is_silent); !silent.empty()) {
+  if (const std::string silent = names_where(cluster, members, is_silent); !silent.empty()) {
     co_return refuse(ErrorReply::kUnavailable,
                      outcome + "each member must run, but there is no answer from " + silent +
                          ". Start it, or remove it if it is lost");
   }
   const auto is_old = [&](NodeId member) { return replies->at(member).newest_version() < version; };
-  if (const std::string old = names_of(cluster, members, is_old); !old.empty())
+  if (const std::string old = names_where(cluster, members, is_old); !old.empty())
     co_return refuse(ErrorReply::kError, outcome + "upgrade " + old + " first");
 
   const auto is_unmarked = [&](NodeId member) {
     return is_silent(member) || replies->at(member).marked_version() < version;
   };
   for (const Instant until = runtime.now.at + kMarkingTimeMax;;) {
-    const std::string unmarked = names_of(cluster, members, is_unmarked);
+    const std::string unmarked = names_where(cluster, members, is_unmarked);
     if (unmarked.empty()) co_return change;
     if (runtime.now.at >= until) {
       co_return refuse(ErrorReply::kTimeout,
