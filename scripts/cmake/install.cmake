@@ -15,7 +15,7 @@ foreach(folder membership placement)
 endforeach()
 set(package ${CMAKE_INSTALL_LIBDIR}/cmake/torc)
 install(EXPORT torcTargets NAMESPACE torc:: DESTINATION ${package})
-write_basic_package_version_file(torcConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+write_basic_package_version_file(torcConfigVersion.cmake COMPATIBILITY SameMajorVersion)
 install(FILES scripts/cmake/runtime.cmake scripts/cmake/torcConfig.cmake ${PROJECT_BINARY_DIR}/torcConfigVersion.cmake
         DESTINATION ${package})
 
