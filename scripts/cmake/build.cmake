@@ -7,8 +7,7 @@ if(PROJECT_IS_TOP_LEVEL)
     if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
       set(compiler_type CCACHE_COMPILERTYPE=gcc)
     endif()
-    # In its depend mode, a miss does not run the preprocessor a second time.
-    set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1
+    set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1
                                         CCACHE_SLOPPINESS=pch_defines,time_macros ${compiler_type} ${CCACHE})
   endif()
   # No object names the checkout, so all checkouts and worktrees share one cache.
