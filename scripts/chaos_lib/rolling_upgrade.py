@@ -222,8 +222,9 @@ class RollingUpgrade:
 
     @staticmethod
     def _check_last_words(daemon: Daemon, words: str) -> None:
-        if words not in daemon.last_words():
-            raise UpgradeFailed(f"{daemon.name} has ended with: {daemon.last_words()}")
+        lines = (daemon.folder / "torcd.log").read_text(errors="replace").splitlines()[-3:]
+        if not any(words in line for line in lines):
+            raise UpgradeFailed(f"{daemon.name} has ended with: {lines}")
 
     @staticmethod
     def _until(condition: Callable[[], Any], words: str) -> Steps:
