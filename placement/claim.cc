@@ -6,6 +6,7 @@
 #include <bit>
 #include <vector>
 
+#include "placement/compat/redis_slots.h"
 #include "placement/policy.h"
 #include "placement/rack_rule.h"
 #include "placement/token_ring.h"
@@ -14,11 +15,16 @@ namespace torc::placement {
 namespace {
 
 std::string check_parameters(const RingSnapshot* previous, const ClaimParameters& parameters) {
-  if (parameters.version != kPlacementVersion) {
-    return "placement version " + std::to_string(parameters.version) + " is not known here, only " +
-           std::to_string(kPlacementVersion);
-  }
   if (!is_policy(parameters.policy)) return "unknown placement policy '" + parameters.policy + "'";
+  const uint32_t version = version_of(parameters.policy);
+  if (parameters.version && *parameters.version != version) {
+    return absl::StrCat("the policy '", parameters.policy, "' has placement version ", version,
+                        ", not ", *parameters.version);
+  }
+  if (version >= kSlotsVersion && parameters.partitions > compat::kRedisSlots) {
+    return absl::StrCat("the policy '", parameters.policy, "' allows at most ", compat::kRedisSlots,
+                        " partitions, one for each Redis slot, not ", parameters.partitions);
+  }
   if (!std::has_single_bit(parameters.partitions) || parameters.partitions > kPartitionsMax) {
     return "partitions must be a power of two from 1 to " + std::to_string(kPartitionsMax) +
            ", not " + std::to_string(parameters.partitions);

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <optional>
 #include <span>
 #include <string>
 
@@ -12,17 +13,20 @@
 
 namespace torc::placement {
 
-// The version of the hash, the encoding of hashed values, and the policies. A change that would
-// move data needs a new version, so that daemons never place keys by different rules.
-constexpr uint32_t kPlacementVersion = 1;
+// The newest version of the hash, the encoding of hashed values, and the policies. A change that
+// would move data needs a new version, so that daemons never place keys by different rules. Each
+// policy has one version, which version_of() names.
+constexpr uint32_t kPlacementVersion = 2;
+// From this version on, partitions follow Redis's slots, so a table has at most 16,384.
+constexpr uint32_t kSlotsVersion = 2;
 
 struct ClaimParameters {
   std::string policy;  // a name of policy_names()
   uint32_t partitions = 4096;
   uint32_t replication = 3;
-  uint64_t epoch = 1;           // becomes changed_at of the partitions whose owners differ
-  uint32_t load_percent = 105;  // the bounded policies' limit, in percent of a member's share
-  uint32_t version = kPlacementVersion;
+  uint64_t epoch = 1;                 // becomes changed_at of the partitions whose owners differ
+  uint32_t load_percent = 105;        // the bounded policies' limit, in percent of a member's share
+  std::optional<uint32_t> version{};  // if given, it must be the policy's
 };
 
 // The largest table there can be.

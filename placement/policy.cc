@@ -5,6 +5,8 @@
 
 #include "placement/balanced.h"
 #include "placement/bounded.h"
+#include "placement/claim.h"
+#include "placement/grouped.h"
 #include "placement/modulo.h"
 #include "placement/rendezvous.h"
 #include "placement/token_ring.h"
@@ -12,14 +14,15 @@
 namespace torc::placement {
 namespace {
 
-constexpr std::array<std::string_view, 7> kNames = {
-    "balanced",   "bounded-rendezvous",    "bounded-token-ring", "modulo",
-    "rendezvous", "rendezvous-rack-first", "token-ring"};
+constexpr std::array<std::string_view, 8> kNames = {
+    "balanced", "bounded-rendezvous", "bounded-token-ring",    "grouped",
+    "modulo",   "rendezvous",         "rendezvous-rack-first", "token-ring"};
 
 constexpr std::array<Policy, kNames.size()> kPolicies = {
     claim_balanced,
     claim_bounded_rendezvous,
     claim_bounded_token_ring,
+    claim_grouped,
     claim_modulo,
     [](const PolicyInput& input) { return claim_rendezvous(input); },
     claim_rendezvous_rack_first,
@@ -34,6 +37,10 @@ Policy find_policy(std::string_view name) {
 
 std::span<const std::string_view> policy_names() {
   return kNames;
+}
+
+uint32_t version_of(std::string_view policy) {
+  return policy == "grouped" ? kSlotsVersion : 1;
 }
 
 bool has_tokens(std::string_view policy) {

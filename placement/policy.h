@@ -40,6 +40,9 @@ Policy find_policy(std::string_view name);
 // Sorted.
 std::span<const std::string_view> policy_names();
 
+// The placement version of the policy's tables: 2 for `grouped`, and 1 for the others.
+uint32_t version_of(std::string_view policy);
+
 // Whether the policy's time grows with the sum of the weights, which is then limited.
 bool has_tokens(std::string_view policy);
 

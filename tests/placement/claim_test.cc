@@ -47,7 +47,12 @@ TEST_CASE("claim: what is wrong with the parameters is said") {
   CHECK(contains(error_of(members, {"token-ring", 16, 17, 1}), "replication must be 1 to 16"));
   CHECK(contains(error_of(members, {"token-ring", 16, 3, 0}), "epochs begin at 1"));
   CHECK(error_of(members, {"token-ring", 16, 3, 1, 105, 2}) ==
-        "placement version 2 is not known here, only 1");
+        "the policy 'token-ring' has placement version 1, not 2");
+  CHECK(error_of(members, {"grouped", 16, 3, 1, 105, 1}) ==
+        "the policy 'grouped' has placement version 2, not 1");
+  CHECK(error_of(members, {"grouped", 16'384, 3, 1, 105, 2}).empty());
+  CHECK(error_of(members, {"grouped", 32'768, 3, 1}) ==
+        "the policy 'grouped' allows at most 16384 partitions, one for each Redis slot, not 32768");
   const auto previous = next_table(nullptr, members, {"token-ring", 16, 3, 1});
   CHECK(contains(error_of(members, {"token-ring", 32, 3, 2}, &*previous), "16 cannot become 32"));
 }

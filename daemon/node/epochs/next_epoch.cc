@@ -12,6 +12,7 @@
 #include "membership/epoch_agreement.h"
 #include "placement/claim.h"
 #include "placement/hash.h"
+#include "placement/policy.h"
 
 namespace torc::node {
 namespace {
@@ -292,7 +293,7 @@ pb::TopologyBody first_body(const NewCluster& cluster) {
   parameters.set_partitions(cluster.partitions);
   parameters.set_hash_seed(cluster.hash_seed);
   parameters.set_policy(cluster.policy);
-  parameters.set_policy_version(placement::kPlacementVersion);
+  parameters.set_policy_version(placement::version_of(cluster.policy));
   parameters.set_request_timeout_ms_max(kRequestTimeoutMsMax);
   parameters.set_out_after_ms(cluster.out_after_ms);
   for (const pb::TopologyMember& founder : cluster.founders) {

@@ -52,10 +52,10 @@ TEST_CASE("cluster view: a ring that does not belong to its topology is refused 
   }
   SUBCASE("a ring that was placed by rules of a later version") {
     pb::TopologyBody body = three->topology().next_body();
-    body.mutable_parameters()->set_policy_version(2);
+    body.mutable_parameters()->set_policy_version(3);
     const auto view = ClusterView::build(*membership::Topology::seal(body));
     REQUIRE(!view);
-    CHECK(view.error() == "placement version 2 is newer than this program");
+    CHECK(view.error() == "placement version 3 is newer than this program");
   }
   SUBCASE("a ring of another size") {
     pb::TopologyBody body = three->topology().next_body();
