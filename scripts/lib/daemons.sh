@@ -1,13 +1,14 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2154  # the variables of `cluster`
 # The processes of a cluster on this machine, and what they say of themselves. Sourced by `cluster` only, which has set
-# $dir and $base_port by the time these functions run.
+# $dir, $base_port and $policy by the time these functions run.
 
 # --- The daemons of DIR --------------------------------------------------------------------------
 
 client_of() { echo "127.0.0.1:$((base_port + $1 - 1))"; }
 peer_of() { echo "127.0.0.1:$((base_port + 100 + $1 - 1))"; }
 http_of() { echo "127.0.0.1:$((base_port + 200 + $1 - 1))"; }
+cluster_port_of() { echo "$((base_port + 300 + $1 - 1))"; }
 
 # The numbers of the daemons that have a directory, in order.
 daemons() {
@@ -51,6 +52,7 @@ launch() {
   if (: <"/dev/tcp/${address/://}") 2>/dev/null; then die "n$i cannot start: another process listens on $address"; fi
   mkdir -p "$home/data"
   [[ ! -f $home/flags ]] || mapfile -t flags <"$home/flags"
+  [[ $policy != grouped ]] || flags+=(--cluster-port "$(cluster_port_of "$i")")
   [[ ! -f $home/skew ]] || clock=(env "LD_PRELOAD=$build_dir/libtorc_skew.so" "TORC_SKEW_FILE=$home/skew")
   # Its own session, so that an interrupt typed at this script does not reach the daemon; fd 9 is our lock.
   setsid "${clock[@]}" "${TORC_DAEMON:-$build_dir/torcd}" --data-dir "$home/data" --name "n$i" --client "$(client_of "$i")" \
