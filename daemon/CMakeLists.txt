@@ -16,7 +16,7 @@ torc_take(request_sources service_sources node/node.cc node/owners/*.cc node/rep
           node/identity/disk_marks.cc node/identity/frame_gate.cc node/operators/hot_keys.cc)
 torc_take(value_sources service_sources node/values/*.cc)
 torc_take(cluster_sources service_sources node/clients/*.cc node/epochs/*.cc node/health/*.cc node/identity/*.cc
-          node/operators/*.cc node/sentinel/*.cc node/base/interface/*.cc)
+          node/operators/*.cc node/sentinel/*.cc node/slots/*.cc node/base/interface/*.cc)
 torc_library(torc_node COLD SOURCES ${cluster_sources} LINK ${node_libraries})
 torc_part(torc_node coordinator HOT SOURCES ${coordinator_sources} LINK ${node_libraries})
 torc_part(torc_node requests HOT SOURCES ${request_sources} LINK ${node_libraries})

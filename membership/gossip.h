@@ -42,6 +42,9 @@ struct MemberInfo {
   std::string client_host{};  // the host name by which clients call `client`; empty: it has none
   Tags tags{};
   bool is_unready = false;  // it runs, and cannot serve clients
+  // Further ports at the host of `client`; 0: it has none.
+  uint16_t cluster_port = 0;
+  uint16_t sentinel_port = 0;
 };
 
 // memberlist's LAN defaults (hashicorp/memberlist, config.go, DefaultLANConfig).

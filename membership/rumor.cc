@@ -8,7 +8,8 @@ namespace {
 
 auto precedence(const MemberInfo& member) {
   return std::tie(member.incarnation, member.liveness, member.peer, member.client, member.name,
-                  member.version, member.start, member.client_host, member.tags, member.is_unready);
+                  member.version, member.start, member.client_host, member.tags, member.is_unready,
+                  member.cluster_port, member.sentinel_port);
 }
 
 std::optional<Liveness> decode_liveness(pb::Liveness liveness) {
@@ -80,6 +81,8 @@ void encode(const Rumor& rumor, pb::MemberState* state) {
   state->set_client_host(member.client_host);
   state->set_tags(encode_tags(member.tags));
   state->set_is_unready(member.is_unready);
+  state->set_cluster_port(member.cluster_port);
+  state->set_sentinel_port(member.sentinel_port);
 }
 
 std::optional<Rumor> decode(const pb::MemberState& state) {
@@ -95,6 +98,7 @@ std::optional<Rumor> decode(const pb::MemberState& state) {
     return std::nullopt;
   }
   if (state.tags().size() > kTagsBytesMax) return std::nullopt;
+  if (state.cluster_port() > UINT16_MAX || state.sentinel_port() > UINT16_MAX) return std::nullopt;
   auto tags = change_tags({}, state.tags());
   if (!tags) return std::nullopt;
   rumor.member.tags = *std::move(tags);
@@ -106,6 +110,8 @@ std::optional<Rumor> decode(const pb::MemberState& state) {
   rumor.member.start = state.start();
   rumor.member.client_host = state.client_host();
   rumor.member.is_unready = state.is_unready();
+  rumor.member.cluster_port = static_cast<uint16_t>(state.cluster_port());
+  rumor.member.sentinel_port = static_cast<uint16_t>(state.sentinel_port());
   rumor.accuser = NodeId{state.accuser()};
   rumor.port_is_closed = state.port_is_closed();
   return rumor;

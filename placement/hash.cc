@@ -7,6 +7,8 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "placement/compat/redis_slots.h"
+
 namespace torc::placement {
 namespace {
 
@@ -38,6 +40,11 @@ uint32_t partition_of(std::string_view key, uint32_t partitions, uint64_t seed) 
   assert(std::has_single_bit(partitions) && partitions <= 1u << 24);
   if (partitions == 1) return 0;  // a shift by all 64 bits is undefined
   return static_cast<uint32_t>(hash_bytes(key, seed) >> (64 - std::countr_zero(partitions)));
+}
+
+uint32_t partition_by_slot(std::string_view key, uint32_t partitions) {
+  assert(std::has_single_bit(partitions) && partitions <= compat::kRedisSlots);
+  return compat::redis_slot(key) * partitions / compat::kRedisSlots;
 }
 
 }  // namespace torc::placement

@@ -17,4 +17,9 @@ uint64_t hash_pair(std::string_view first, std::string_view second, uint64_t see
 // Top bits of XXH3_64(key, seed). REQUIRES: partitions is a power of two, 1..2^24.
 uint32_t partition_of(std::string_view key, uint32_t partitions, uint64_t seed);
 
+// Top bits of the key's slot in a Redis Cluster, so keys with one hash tag share a partition.
+// Tables from kSlotsVersion on place keys by this. REQUIRES: partitions is a power of
+// two, 1..16,384.
+uint32_t partition_by_slot(std::string_view key, uint32_t partitions);
+
 }  // namespace torc::placement

@@ -21,6 +21,7 @@
 #include "daemon/input/number.h"
 #include "daemon/input/quantity.h"
 #include "daemon/input/text.h"
+#include "placement/compat/redis_slots.h"
 
 namespace torc {
 namespace {
@@ -269,6 +270,8 @@ class Checker {
     refuse_shared("client", config.client, "http", config.http);
     refuse_shared("peer", config.peer, "http", config.http);
     read_redis_cluster(config);
+    config.cluster_port = read_further_port("cluster-port", config);
+    config.sentinel_port = read_further_port("sentinel-port", config);
     read_sentinel_name(config);
     if (const Setting* s = find("cluster-key")) {
       if (s->text.empty()) fail(*s, "expected a file");
@@ -327,6 +330,20 @@ class Checker {
     if (node.port == config.client.port) fail(*s, "expected another port than that of --client");
     // Redis writes an IPv6 address without brackets.
     std::erase_if(node.host, [](char c) { return c == '[' || c == ']'; });
+  }
+
+  // Reads a port at the host of --client. Returns 0 if there is none.
+  uint16_t read_further_port(const char* name, const Config& config) {
+    uint32_t port = 0;
+    read_number(name, 1, UINT16_MAX, port);
+    const std::pair<const char*, uint16_t> taken[] = {{"client", config.client.port},
+                                                      {"redis-cluster", config.redis_cluster.port},
+                                                      {"cluster-port", config.cluster_port}};
+    for (const auto& [other, its_port] : taken) {
+      if (port != 0 && port == its_port)
+        fail(*find(name), std::string("expected another port than that of --") + other);
+    }
+    return static_cast<uint16_t>(port);
   }
 
   // Libraries split the messages that contain it at blanks.
@@ -442,11 +459,14 @@ class Checker {
     }
     if (const Setting* s = find("policy")) {
       // The other policies exist for comparison only.
-      constexpr std::array kPolicies = {"balanced", "rendezvous", "token-ring"};
+      constexpr std::array kPolicies = {"balanced", "grouped", "rendezvous", "token-ring"};
       config.policy = usual_spelling(s->text);
       if (std::find(kPolicies.begin(), kPolicies.end(), config.policy) == kPolicies.end()) {
-        fail(*s, "expected balanced, rendezvous or token-ring");
+        fail(*s, "expected balanced, grouped, rendezvous or token-ring");
       }
+      if (config.policy == "grouped" && config.partitions > placement::compat::kRedisSlots)
+        fail(*find("partitions"),
+             "expected at most 16384 with --policy grouped, one for each slot");
     }
   }
 

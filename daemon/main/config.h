@@ -47,7 +47,9 @@ struct Config {
   Address advertise_client;
   std::string advertise_client_host;  // as it was given, if that was by name; else empty
   Address advertise_peer;
-  HostName redis_cluster;  // never resolved; port 0: none
+  HostName redis_cluster;     // never resolved; port 0: none
+  uint16_t cluster_port = 0;  // 0: none
+  uint16_t sentinel_port = 0;
   std::string sentinel_name = "torc";
   std::string cluster_key;  // a file (shell/peers/cluster_key_file.h); empty = none
   uint32_t weight = 1;

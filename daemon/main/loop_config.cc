@@ -5,6 +5,17 @@
 #include "daemon/version.h"
 
 namespace torc {
+namespace {
+
+// Any daemon answers for all keys and all subscribers, so together they can be one node. Its id is
+// the same at all of them: "torc" in ASCII.
+std::shared_ptr<const node::SlotMasters> one_node_cluster(const HostName& name) {
+  constexpr NodeId kId{0x746f7263'00000000};
+  return std::make_shared<const node::SlotMasters>(
+      node::SlotMasters{.members = {{kId, name.host, name.port}}, .epoch = 1, .is_trusted = true});
+}
+
+}  // namespace
 
 shell::EventLoopConfig loop_config(const Config& config) {
   shell::EventLoopConfig loop;
@@ -14,6 +25,8 @@ shell::EventLoopConfig loop_config(const Config& config) {
   loop.node.peer = config.advertise_peer;
   loop.node.client = config.advertise_client;
   loop.node.client_host = config.advertise_client_host;
+  loop.node.cluster_port = config.cluster_port;
+  loop.node.sentinel_port = config.sentinel_port;
   loop.node.listens = config.peer;
   if (config.peer.is_unspecified() && !config.join.empty()) {
     // Where the answers of the cluster arrive, whatever this daemon advertises.
@@ -50,8 +63,12 @@ shell::EventLoopConfig loop_config(const Config& config) {
   loop.client = config.client;
   loop.peer = config.peer;
   loop.http = config.http;
-  if (config.redis_cluster.port != 0)
-    loop.redis_cluster = {config.redis_cluster.host, config.redis_cluster.port};
+  if (config.redis_cluster.port != 0) {
+    loop.ports[config.redis_cluster.port] = resp::Port::kOneNodeCluster;
+    loop.one_node_cluster = one_node_cluster(config.redis_cluster);
+  }
+  if (config.cluster_port != 0) loop.ports[config.cluster_port] = resp::Port::kCluster;
+  if (config.sentinel_port != 0) loop.ports[config.sentinel_port] = resp::Port::kSentinel;
   loop.http_is_public = config.insecure;
   loop.http_hosts = config.http_hosts;
   loop.peers.clients = config.advertise_client;

@@ -63,6 +63,12 @@ constexpr std::array kOptions = {
         "redis-cluster", Kind::kText, "HOST:PORT",
         "a second port at the address of --client, for clients of a Redis Cluster. They are told "
         "of one node, HOST, which should resolve to all daemons"},
+    Option{"cluster-port", Kind::kNumber, "PORT",
+           "a further port at the address of --client, at which clients of a Redis Cluster send "
+           "each key to a daemon that stores it; needs --policy grouped"},
+    Option{"sentinel-port", Kind::kNumber, "PORT",
+           "a further port at the address of --client, which answers only what a Redis Sentinel "
+           "does"},
     Option{"sentinel-name", Kind::kText, "NAME",
            "the master for which clients of a Redis Sentinel ask; the same on all machines [torc]"},
     Option{"cluster-key", Kind::kPath, "FILE",
@@ -76,7 +82,8 @@ constexpr std::array kOptions = {
     Option{"partitions", Kind::kNumber, "NUMBER",
            "a power of two, 1..65536, for a new cluster [4096]"},
     Option{"policy", Kind::kText, "CHOICE",
-           "placement policy, for a new cluster: balanced, rendezvous or token-ring [balanced]"},
+           "placement policy, for a new cluster: balanced, grouped, rendezvous or token-ring "
+           "[balanced]"},
     Option{"durability", Kind::kText, "CHOICE",
            "sync (each write is on disk before its answer), or interval (once a second, so a power "
            "cut loses acknowledged writes) [sync]"},

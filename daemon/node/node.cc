@@ -236,12 +236,13 @@ void Node::Impl::on_info(RequestId id, InfoRequest request) {
   runtime_.env.describe_clients(request);
   const bool counts = shows_keys(request) && is_member() && cluster_.dismissal == nullptr;
   const bool is_glance = !names_keys(request);
+  const bool is_cluster_port = request.is_cluster_port;
   auto tell = [this, id, info = std::move(request)](const std::optional<storage::KeyTally>& keys) {
     const bool is_loading = unready().is_loading || runtime_.metrics.is_cut_off();
     runtime_.reply(id, TextReply{info_text(runtime_, cluster_, time_, metrics(), started_, info,
                                            is_loading, keys)});
   };
-  counts ? status_.count_keys(is_glance, std::move(tell)) : tell(std::nullopt);
+  counts ? status_.count_keys(is_glance, is_cluster_port, std::move(tell)) : tell(std::nullopt);
 }
 
 void Node::Impl::on_track(RequestId id, const TrackRequest& request) {
@@ -462,7 +463,7 @@ void Node::Impl::run_for_client(RequestId id, Request& request) {
   } else if (const auto* asked = std::get_if<DurabilityRequest>(&request)) {
     runtime_.env.answer(id, durability_reply(*cluster_.view, time_.best_time_ms(), *asked));
   } else if (const auto* size = std::get_if<SizeRequest>(&request)) {
-    status_.on_size(id, size->database);
+    status_.on_size(id, *size);
   } else if (auto* info = std::get_if<InfoRequest>(&request)) {
     on_info(id, std::move(*info));
   } else {
@@ -518,6 +519,7 @@ void Node::Impl::follow_up() {
   for (const NodeId member : gossip_.take_changed()) {
     events_.look_at(member);
     sentinel_.on_members_changed();
+    slots_.on_members_changed();
   }
   if (gossip_.take_liveness_changed()) {
     streams_.on_liveness_changed();
@@ -534,7 +536,10 @@ void Node::Impl::follow_up() {
            waiters_.follow_up() || run_inner_requests() || runtime_.scheduler.run());
   broker_.follow_up();
   notifier_.follow_up();
-  sentinel_.follow_up(fitness());
+  const Sentinel::Fitness fit = fitness();
+  sentinel_.follow_up(fit);
+  if (slots_.follow_up(fit.serves, sentinel_.trusts_view()) && tracker_)
+    tracker_->on_own_slots_changed();
   time_desk_.follow_up();
   const NodeMetrics& counted = runtime_.metrics;
   drain_.advance(runtime_.now.at,
@@ -647,6 +652,7 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
   reaper_.on_view_changed();
   events_.look();
   sentinel_.on_members_changed();
+  slots_.on_members_changed();
 }
 
 void Node::Impl::follow_epoch() {

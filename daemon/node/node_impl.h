@@ -69,6 +69,7 @@
 #include "daemon/node/scans/scanner.h"
 #include "daemon/node/scripts/script_desk.h"
 #include "daemon/node/sentinel/sentinel.h"
+#include "daemon/node/slots/slot_directory.h"
 #include "daemon/node/time/clock_alarms.h"
 #include "daemon/node/time/clock_keeper.h"
 #include "daemon/node/time/expiry_clock.h"
@@ -286,6 +287,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   Broker broker_{runtime_, cluster_};
   Notifier notifier_{runtime_, cluster_, broker_};
   Sentinel sentinel_{runtime_, cluster_, broker_};
+  SlotDirectory slots_{runtime_, cluster_};
   Waiters waiters_{runtime_, cluster_, broker_};
   std::unique_ptr<Tracker> tracker_;  // while a client tracks
   ScriptDesk scripts_{runtime_, cluster_, broker_};

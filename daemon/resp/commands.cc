@@ -22,7 +22,7 @@ constexpr auto kOwnCommands = std::to_array<Command>({
     {{"ASKING", 1, "fast", {}, "connection", "Changes nothing: any daemon takes any key"}, handlers::accept},
     {{"AUTH", -2, "noscript loading stale fast no_auth", {}, "connection", "Logs in, with a password or a user and a password"}, handlers::auth},
     {{"CLIENT", -2, "noscript loading stale", {}, "connection", "Names this connection, lists or closes those of the cluster"}, handlers::client},
-    {{"CLUSTER", -2, "stale", {}, "", "At the port of --redis-cluster: describes a Redis Cluster of one node"}, handlers::cluster},
+    {{"CLUSTER", -2, "stale", {}, "", "At the ports for cluster clients: names the master of each slot"}, handlers::cluster},
     {{"COMMAND", -1, "loading stale", {}, "connection", "Describes the commands"}, handlers::command},
     {{"COMMANDLOG", -2, "admin loading stale", {}, "", "The slow commands of this daemon, and its large requests and replies"}, handlers::commandlog},
     {{"CONFIG", -2, "admin noscript loading stale", {}, "", "Shows settings, or sets those of the logs and of notifications"}, handlers::config},
@@ -186,6 +186,8 @@ bool run(const Command& command, const Arguments& arguments, Connection& connect
   }
   const UserPtr user = connection.user;
   if (user != nullptr && !is_permitted(*user, command, arguments, action)) return false;
+  if (connection.info.is_cluster_port() && redirects(command, arguments, connection, action))
+    return false;
   const bool is_queued = connection.transaction.is_open && !is_never_queued(command);
   is_queued ? prepare_queued(command, arguments, connection, action)
             : command.handler(arguments, connection, action);
@@ -229,6 +231,9 @@ void interpret(const Arguments& arguments, Connection& connection, Action& actio
     action.kind = Action::Kind::kAnswerAndClose;
   } else if (connection.is_stranger() && (command == nullptr || !command->needs_no_user())) {
     answer_error("NOAUTH Authentication required.", action);
+  } else if (connection.info.port == Port::kSentinel &&
+             answer_as_sentinel(command, arguments, connection, action)) {
+    return;
   } else if (command != nullptr) {
     has_run = run(*command, arguments, connection, action);
     show_to_monitors(*command, arguments, connection, action);

@@ -26,6 +26,8 @@ constexpr size_t kBufferBytesKept = 256 * 1024;
 constexpr size_t kDoublingBytesMax = 16 << 20;
 // After so many bytes of commands and their answers other clients have their turn.
 constexpr size_t kTurnBytes = 64 * 1024;
+// A connection that is never idle goes by a table of masters for so long after it is outdated.
+constexpr uint64_t kOutdatedMastersSeconds = 2;
 constexpr size_t kFewArguments = 16;  // more than any command on one key has
 
 void release_if_large(std::string& buffer) {
@@ -302,7 +304,21 @@ class Session::Impl {
   // Bytes have come, and all before them have become commands.
   void note_arrival() {
     const bool was_answered = !is_busy() && output().empty() && !connection_.transaction.is_open;
-    if (!std::exchange(is_followed_, false) && was_answered) pipeline_.begin_burst();
+    if (std::exchange(is_followed_, false) || !was_answered) return;
+    pipeline_.begin_burst();
+    if (connection_.info.is_cluster_port()) renew_masters();
+  }
+  void renew_masters() {
+    connection_.info.cluster = env_.slot_masters();
+    masters_outdated_at_.reset();
+  }
+  // A burst keeps its table, so that no command overtakes one that was redirected. But the burst of
+  // a busy client may never end.
+  void renew_outdated_masters() {
+    if (env_.slot_masters() == connection_.info.cluster) return;
+    const uint64_t now = env_.socket_facts().age_seconds;
+    if (!masters_outdated_at_) masters_outdated_at_ = now;
+    if (now >= *masters_outdated_at_ + kOutdatedMastersSeconds) renew_masters();
   }
   Usage usage() {
     return {.socket = env_.socket_facts(),
@@ -322,6 +338,7 @@ class Session::Impl {
   // Runs the commands at the beginning of `bytes` while there is room, and for one turn at most;
   // returns how many bytes were used.
   size_t consume(std::string_view bytes, size_t commands_max) {
+    if (connection_.info.is_cluster_port() && !bytes.empty()) renew_outdated_masters();
     const size_t used = add_commands(bytes, commands_max);
     pipeline_.start();
     return used;
@@ -489,7 +506,8 @@ class Session::Impl {
   bool is_last_command_ = false;  // action_ is; stopping_ follows when it needs no more input
   std::string last_error_;        // follows its answer
   bool has_given_up_ = false;
-  bool is_followed_ = false;  // the next bytes were sent before the last answer
+  bool is_followed_ = false;                     // the next bytes were sent before the last answer
+  std::optional<uint64_t> masters_outdated_at_;  // as the age of the connection, in seconds
 
   std::string input_;    // an incomplete command; empty while commands arrive whole
   size_t consumed_ = 0;  // of input_

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "daemon/node/base/interface/request.h"
+#include "daemon/node/base/interface/slot_masters.h"
 #include "daemon/resp/budget.h"
 #include "daemon/resp/command_counts.h"
 #include "daemon/resp/slow_log.h"
@@ -67,6 +68,8 @@ class SessionEnv {
   virtual bool has_unread_bytes() { return false; }
   // For CLIENT LIST.
   virtual SocketFacts socket_facts() const { return {}; }
+  // The Node's latest table. Only called at the cluster port.
+  virtual std::shared_ptr<const node::SlotMasters> slot_masters() const { return nullptr; }
   // A command that is to be logged (audit.h) will run.
   virtual void on_audited(std::string_view /*words*/) {}
   // Without a result the answer comes later, by Session::on_login. The session runs nothing until
@@ -77,10 +80,12 @@ class SessionEnv {
 
 class MonitorFeed;
 
-// The one node of the Redis Cluster that a client is told of.
-struct ClusterNode {
-  std::string host;
-  uint16_t port = 0;
+// The port to which a client has connected, which says what the client takes the daemon for.
+enum class Port : uint8_t {
+  kClient,          // a standalone Redis
+  kOneNodeCluster,  // --redis-cluster: the only node of a Redis Cluster
+  kCluster,         // --cluster-port: one of the masters of a Redis Cluster
+  kSentinel,        // --sentinel-port: a Redis Sentinel
 };
 
 // What CLIENT LIST, HELLO and CLUSTER show.
@@ -88,9 +93,12 @@ struct SessionInfo {
   uint32_t id = 0;     // unique per daemon process; the high half of its request ids
   std::string remote;  // HOST:PORT
   std::string local;
-  std::string version;                   // of torc
-  bool needs_user = false;               // nothing may run before AUTH
-  std::optional<ClusterNode> cluster{};  // none: it is told of a standalone Redis
+  std::string version;      // of torc
+  bool needs_user = false;  // nothing may run before AUTH
+  Port port = Port::kClient;
+  // The Redis Cluster that it is told of; null at the other ports. At the cluster port, the session
+  // renews it.
+  std::shared_ptr<const node::SlotMasters> cluster{};
   CommandLogs logs{};
   // Whether this daemon has such a connection of that user.
   std::function<bool(uint32_t id, std::string_view user)> has_client{};
@@ -102,6 +110,7 @@ struct SessionInfo {
   // `needs_user`.
   std::string denial{};
 
+  bool is_cluster_port() const { return port == Port::kCluster; }
   // What CLIENT ID answers.
   uint64_t client_id() const { return client_id_base + id; }
   // That of another connection of this daemon; 0 for 0.

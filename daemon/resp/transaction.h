@@ -47,6 +47,7 @@ struct Transaction {
   std::optional<ClientNames> names{};        // of the connection after EXEC, if they change
   std::optional<node::Database> database{};  // likewise
   std::optional<Tracking> tracking{};        // likewise
+  std::optional<uint16_t> slot{};            // of its first key, at the cluster port
   size_t bytes = 0;                          // of the values in the steps, and of the texts
   size_t key_bytes = 0;
   std::string refusal{};  // if not empty: what EXEC says behind "Transaction discarded"

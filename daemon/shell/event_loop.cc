@@ -81,8 +81,8 @@ EventLoop::EventLoop(EventLoopConfig config)
                                            [this](pb::Envelope& message) { on_message(message); });
   // Clients in JavaScript and Lua hold an id in a double.
   constexpr uint64_t kClientIdBases = uint64_t{1} << 52;
-  const ServerFacts facts{config_.node.version, config_.redis_cluster, random_() % kClientIdBases,
-                          config_.durability_sync};
+  const ServerFacts facts{config_.node.version, config_.ports, config_.one_node_cluster,
+                          random_() % kClientIdBases, config_.durability_sync};
   clients_ = std::make_unique<ClientPool>(&loop_, buffer_, config_.clients, config_.access, facts,
                                           static_cast<CommandSink&>(*this));
   node_ = std::make_unique<node::Node>(config_.node, static_cast<node::Env&>(*this));
@@ -124,9 +124,9 @@ std::expected<void, std::string> EventLoop::listen(storage::BatchExecutor& execu
                        clients_->listen(config_.client)}) {
     if (!bound) return std::unexpected(bound.error());
   }
-  if (config_.redis_cluster) {
+  for (const auto& [port, kind] : config_.ports) {
     Address address = config_.client;
-    address.port = config_.redis_cluster->port;
+    address.port = port;
     if (const auto bound = clients_->listen(address); !bound) return std::unexpected(bound.error());
   }
   auto http = HttpStatus::open(config_.http, board_, config_.access.accounts,

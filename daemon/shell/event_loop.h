@@ -48,7 +48,8 @@ struct EventLoopConfig {
   Address http;
   bool http_is_public = false;  // other machines get more than the probes
   std::vector<std::string> http_hosts;
-  std::optional<resp::ClusterNode> redis_cluster;  // a second port at the host of `client`
+  std::map<uint16_t, resp::Port> ports;  // further ones at the host of `client`
+  std::shared_ptr<const node::SlotMasters> one_node_cluster;  // null without a port for it
   std::vector<SeedName> seed_names;
   ClusterKeyFile cluster_key;
   std::function<std::string()> start_problem;  // why the next start would fail; asked once a second
@@ -91,6 +92,9 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   void select_clients(NodeId asker, const pb::ClientsOrder& order) override;
   std::optional<std::string> peek(uint32_t partition, std::string_view key, bool may_read) override;
   void describe_clients(node::InfoRequest& info) const override;
+  void set_slot_masters(const std::shared_ptr<const node::SlotMasters>& masters) override {
+    clients_->set_slot_masters(masters);
+  }
   void set_cluster(uint64_t cluster_id) override;
   void log(node::LogLevel level, std::string_view text) override;
   void stop(node::ExitCode code, std::string_view reason) override;

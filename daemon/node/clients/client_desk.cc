@@ -23,7 +23,7 @@ void ClientDesk::on_request(RequestId id, ClientsRequest request) {
   message.mutable_clients_order()->set_operation(operation);
   runtime_.env.select_clients(kOwnShell, message.clients_order());
   std::erase_if(silent_until_, [now](const auto& silent) { return silent.second <= now; });
-  if (cluster_.view != nullptr) {
+  if (cluster_.view != nullptr && !request.is_cluster_port) {
     for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
       const NodeId other{member.id()};
       if (other == cluster_.self || !cluster_.may_live(other)) continue;

@@ -5,6 +5,8 @@
 #include "daemon/node/base/messages/frame.h"
 #include "daemon/node/epochs/join_check.h"
 #include "daemon/node/epochs/next_epoch.h"
+#include "placement/claim.h"
+#include "placement/policy.h"
 
 namespace torc::node {
 
@@ -33,9 +35,18 @@ pb::TopologyBody new_cluster(Runtime& runtime, std::vector<pb::TopologyMember> f
   return first_body(founded);
 }
 
+std::string objection_to_founding(const NodeConfig& config, uint32_t version) {
+  const bool follows_slots = placement::version_of(config.policy) >= placement::kSlotsVersion;
+  if (follows_slots && version == kOldestVersion)
+    return "--policy " + config.policy +
+           " needs this release on all machines, and one runs an older one";
+  return !follows_slots && config.cluster_port != 0 ? std::string(kNeedsSlotsWords) : "";
+}
+
 void bootstrap(Runtime& runtime, const ClusterState& cluster, TopologyKeeper& keeper) {
   const pb::TopologyMember self = self_as_member(runtime, cluster);
   std::string wrong = self.weight() == 0 ? "its first member needs a weight" : check_newcomer(self);
+  if (wrong.empty()) wrong = objection_to_founding(runtime.config, runtime.config.newest_version);
   if (wrong.empty()) {
     auto topology = first_epoch(new_cluster(runtime, {self}, runtime.config.newest_version));
     if (topology) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <chrono>
+#include <string>
 #include <vector>
 
 #include "daemon/node/base/runtime/runtime.h"
@@ -35,6 +36,9 @@ class Bootstrap final : public Part {
 
 // Creates the cluster at once. Stops the daemon if the parameters are invalid.
 void bootstrap(Runtime& runtime, const ClusterState& cluster, TopologyKeeper& keeper);
+
+// Why this daemon's settings cannot make a cluster of that protocol version; empty if they can.
+std::string objection_to_founding(const NodeConfig& config, uint32_t version);
 
 // Epoch 1 without its ring, with the parameters of this daemon's configuration.
 pb::TopologyBody new_cluster(Runtime& runtime, std::vector<pb::TopologyMember> founders,

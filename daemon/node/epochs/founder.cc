@@ -130,6 +130,8 @@ void Founder::begin_attempt() {
     attempt_->quorum[address] = {answerer.member.id()};
     version = std::min(version, answerer.newest_version);
   }
+  if (const std::string wrong = objection_to_founding(runtime_.config, version); !wrong.empty())
+    return runtime_.env.stop(ExitCode::kRefused, "cannot found a cluster: " + wrong);
   std::vector<pb::TopologyMember> founders = candidates();
   founders.resize(std::min(founders.size(), kFoundersMax));
   attempt_->request.mutable_record()->set_body(

@@ -28,6 +28,8 @@ void GossipLink::start(uint64_t restarts) {
   self.peer = runtime_.config.peer;
   self.client = runtime_.config.client;
   self.client_host = runtime_.config.client_host;
+  self.cluster_port = runtime_.config.cluster_port;
+  self.sentinel_port = runtime_.config.sentinel_port;
   self.incarnation = restarts << 32;
   self.liveness = Liveness::kAlive;
   self.since = runtime_.now.at;

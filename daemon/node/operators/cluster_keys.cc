@@ -68,7 +68,8 @@ bool has_enough_counts(const ClusterView& view, const StatusReplies& replies) {
   return true;
 }
 
-std::optional<KeyTally> cluster_keys(const ClusterView& view, const StatusReplies& replies) {
+std::optional<KeyTally> cluster_keys(const ClusterView& view, const StatusReplies& replies,
+                                     const SlotMasters* masters) {
   const auto owned = view.owned_counts();
   std::vector<std::vector<KeyTally>> by_partition(view.partitions());
   KeyTally in_copies;
@@ -88,7 +89,9 @@ std::optional<KeyTally> cluster_keys(const ClusterView& view, const StatusReplie
   if (copies == 0) return std::nullopt;
   KeyTally all;
   uint64_t uncounted = 0;
-  for (std::vector<KeyTally>& tallies : by_partition) {
+  for (uint32_t partition = 0; partition < view.partitions(); ++partition) {
+    if (masters != nullptr && !masters->is_own(partition)) continue;
+    std::vector<KeyTally>& tallies = by_partition[partition];
     std::ranges::sort(tallies);
     if (tallies.empty()) {
       ++uncounted;

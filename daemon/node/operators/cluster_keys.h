@@ -4,6 +4,7 @@
 
 #include <optional>
 
+#include "daemon/node/base/interface/slot_masters.h"
 #include "daemon/node/base/state/cluster_view.h"
 #include "daemon/node/operators/status_replies.h"
 #include "storage/requests/key_tally.h"
@@ -20,7 +21,8 @@ bool has_enough_counts(const ClusterView& view, const StatusReplies& replies);
 
 // Of the owners that have counted a partition, the median counts, so one that is behind does not.
 // Other partitions count as the average of the members' estimates. Nullopt: no owner has counted.
-std::optional<storage::KeyTally> cluster_keys(const ClusterView& view,
-                                              const StatusReplies& replies);
+// With `masters`, only the partitions of which this daemon is the master count.
+std::optional<storage::KeyTally> cluster_keys(const ClusterView& view, const StatusReplies& replies,
+                                              const SlotMasters* masters = nullptr);
 
 }  // namespace torc::node

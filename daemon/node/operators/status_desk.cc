@@ -28,13 +28,15 @@ bool StatusDesk::has_room_for(RequestId id) {
   return false;
 }
 
-void StatusDesk::on_size(RequestId id, Database database) {
-  report(kSize, {.id = id, .database = database});
+void StatusDesk::on_size(RequestId id, const SizeRequest& request) {
+  report(kSize,
+         {.id = id, .database = request.database, .is_cluster_port = request.is_cluster_port});
 }
 
-void StatusDesk::count_keys(bool is_glance, KeysSink sink) {
+void StatusDesk::count_keys(bool is_glance, bool is_cluster_port, KeysSink sink) {
   if (running() >= kOperationsMax) return sink(std::nullopt);
-  report(is_glance ? kGlance : kSize, {.sink = std::move(sink)});
+  report(is_glance ? kGlance : kSize,
+         {.sink = std::move(sink), .is_cluster_port = is_cluster_port});
 }
 
 void StatusDesk::report(Kind kind, Client client) {
@@ -58,15 +60,19 @@ Task<> StatusDesk::work_off(Kind kind) {
 
 void StatusDesk::end_report(Kind kind, const std::vector<Client>& clients,
                             const StatusReplies& replies) {
-  std::optional<storage::KeyTally> tally;
+  std::optional<storage::KeyTally> of_cluster;
+  std::optional<storage::KeyTally> of_own_slots;
   const Reply without_tally = [&]() -> Reply {
     if (kind == kStatus)
       return TextReply{status_json(runtime_, cluster_, time_, health_, disk_, replies)};
     if (kind == kMigration) return TextReply{migration_json(cluster_, replies)};
-    tally = cluster_keys(*cluster_.view, replies);
+    of_cluster = cluster_keys(*cluster_.view, replies);
+    if (std::ranges::any_of(clients, &Client::is_cluster_port))
+      of_own_slots = cluster_keys(*cluster_.view, replies, cluster_.masters.get());
     return ErrorReply{ErrorReply::kTimeout, "no member could count its keys in time"};
   }();
   for (const Client& client : clients) {
+    const auto& tally = client.is_cluster_port ? of_own_slots : of_cluster;
     if (client.sink) {
       client.sink(tally);
     } else if (tally) {

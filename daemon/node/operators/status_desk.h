@@ -58,12 +58,12 @@ class StatusDesk final : public Part {
   void start();
   // REQUIRES for the rest: started.
   void on_status(RequestId id) { report(kStatus, {.id = id}); }  // the JSON of `torc status --json`
-  void on_size(RequestId id, Database database = 0);             // its keys in the whole cluster
+  void on_size(RequestId id, const SizeRequest& request = {});   // DBSIZE
   void on_migration(RequestId id) { report(kMigration, {.id = id}); }  // of moving data, as JSON
   void on_autopilot(RequestId id);
   // The keys of the whole cluster, for INFO. `sink` is called once; at once if too many requests
   // are running.
-  void count_keys(bool is_glance, KeysSink sink);
+  void count_keys(bool is_glance, bool is_cluster_port, KeysSink sink);
   // Asks all members on behalf of another part. Nullopt: too many requests are running, which the
   // client has been told.
   Task<std::optional<StatusReplies>> ask_cluster(RequestId id);
@@ -91,6 +91,7 @@ class StatusDesk final : public Part {
     RequestId id = 0;
     KeysSink sink{};        // takes the place of the answer
     Database database = 0;  // of DBSIZE
+    bool is_cluster_port = false;
   };
   struct Line {
     size_t running = 0;

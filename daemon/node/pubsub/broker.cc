@@ -54,6 +54,7 @@ void Broker::on_subscribe(RequestId id, const SubscribeRequest& request) {
   }
 
   if (adds) warn_of_key_events(request);
+  if (adds) subscribers_[connection].is_cluster_port = request.is_cluster_port;
   SubscribeReply reply;
   for (const std::string& name : request.names) {
     adds ? add(connection, topic_of(request.kind, name))
@@ -180,7 +181,7 @@ int64_t Broker::publish(const std::shared_ptr<const pb::Publication>& publicatio
 
 int64_t Broker::count_receivers(const pb::Publication& publication) const {
   int64_t receivers = 0;
-  visit_topics([&](const Topics& topics) {
+  visit_topics(false, [&](const Topics& topics) {
     topics.match(publication,
                  [&](const std::string&, uint32_t subscribers) { receivers += subscribers; });
   });
@@ -224,7 +225,12 @@ int64_t Broker::deliver(const std::shared_ptr<const pb::Publication>& publicatio
     MessageReply message{publication};
     if (is_topic_of(TopicKind::kPattern, topic)) message.pattern = topic.substr(1);
     for (const uint32_t connection : listeners_.at(topic)) {
-      if (subscribers_.at(connection).unconfirmed.contains(topic)) continue;
+      const Subscriber& subscriber = subscribers_.at(connection);
+      if (subscriber.unconfirmed.contains(topic)) continue;
+      if (subscriber.is_cluster_port && publication->has_key() &&
+          !cluster_.is_master_of(publication->key())) {
+        continue;
+      }
       runtime_.env.answer(first_request_of(connection), message);
       ++receivers;
     }
@@ -249,8 +255,9 @@ void Broker::on_message(pb::Envelope& message) {
 }
 
 template <typename Visit>
-void Broker::visit_topics(Visit visit) const {
+void Broker::visit_topics(bool is_own_only, Visit visit) const {
   visit(interests_.own());
+  if (is_own_only) return;
   for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
     const Interests::Copy* const copy = interests_.copy_of({member.id()});
     if (copy != nullptr && cluster_.may_live({member.id()})) visit(copy->topics);
@@ -264,8 +271,9 @@ void Broker::on_topics(RequestId id, const TopicsRequest& request) const {
     writer.array(2 * request.words.size());
     for (const std::string& name : request.words) {
       int64_t count = 0;
-      visit_topics(
-          [&](const Topics& topics) { count += topics.count(topic_of(request.kind, name)); });
+      visit_topics(request.is_cluster_port, [&](const Topics& topics) {
+        count += topics.count(topic_of(request.kind, name));
+      });
       writer.bulk(name);
       writer.integer(count);
     }
@@ -274,7 +282,7 @@ void Broker::on_topics(RequestId id, const TopicsRequest& request) const {
   const Glob pattern(request.words.empty() ? "*" : request.words.front());
   std::set<std::string_view> names;
   uint64_t steps = 0;
-  visit_topics([&](const Topics& topics) {
+  visit_topics(request.is_cluster_port, [&](const Topics& topics) {
     for (const auto& [topic, subscribers] : topics.counts()) {
       if (!is_topic_of(request.kind, topic)) continue;
       const std::string_view name = std::string_view(topic).substr(1);

@@ -76,6 +76,7 @@ class Broker {
     // What it has just asked for: it gets no such message before its answer.
     std::set<std::string> unconfirmed{};
     std::vector<MessageReply> held{};  // by tell(), until that answer
+    bool is_cluster_port = false;      // it is only notified of the keys in this daemon's slots
   };
 
   static size_t cost_of(const std::string& topic);
@@ -85,9 +86,10 @@ class Broker {
   // One line of the answer to SUBSCRIBE and its kin.
   void confirm(uint32_t connection, const SubscribeRequest& request, const std::string* name,
                std::string& out);
-  // Calls `visit` with the Topics of each living member, as far as they are known.
+  // Calls `visit` with the Topics of each living member, as far as they are known, or only with
+  // this daemon's.
   template <typename Visit>
-  void visit_topics(Visit visit) const;
+  void visit_topics(bool is_own_only, Visit visit) const;
   // One for each subscription of the connection that the publication matches.
   std::vector<MessageReply> messages_for(
       uint32_t connection, const std::shared_ptr<const pb::Publication>& publication) const;

@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "daemon/node/owners/request_rules.h"
 #include "daemon/node/scans/scanner.h"
@@ -64,17 +65,29 @@ void extend_sample(Runtime& runtime, const std::shared_ptr<KeySample>& sample) {
   });
 }
 
+// A cursor in another master's partition would lead to the same few keys most of the time.
+uint64_t random_cursor(uint64_t random, uint32_t partitions, const SlotMasters* masters) {
+  std::vector<uint32_t> own;
+  for (uint32_t partition = 0; masters != nullptr && partition < partitions; ++partition) {
+    if (masters->is_own(partition)) own.push_back(partition);
+  }
+  if (own.empty()) return random % (uint64_t{partitions} << 32);
+  return uint64_t{own[(random >> 32) % own.size()]} << 32 | static_cast<uint32_t>(random);
+}
+
 }  // namespace
 
 void answer_random_key(Runtime& runtime, const ClusterState& cluster, RequestId client,
                        RandomKeyRequest request) {
-  const uint64_t cursor = runtime.env.random() % (uint64_t{cluster.view->partitions()} << 32);
+  const uint64_t cursor = random_cursor(runtime.env.random(), cluster.view->partitions(),
+                                        request.is_cluster_port ? cluster.masters.get() : nullptr);
   ScanRequest first{.cursor = cursor,
                     .count = kSampleKeys,
                     .level = request.level,
                     .visible = std::move(request.visible),
                     .database = request.database,
-                    .leaves_locked = request.leaves_locked};
+                    .leaves_locked = request.leaves_locked,
+                    .is_cluster_port = request.is_cluster_port};
   const Instant now = runtime.now.at;
   extend_sample(runtime, std::make_shared<KeySample>(client, std::move(first), cursor, now,
                                                      now + request_timeout(*cluster.view)));

@@ -53,6 +53,7 @@ void Scanner::on_scan(RequestId id, ScanRequest request) {
        .visible = std::move(request.visible),
        .is_exhaustive = request.is_exhaustive,
        .leaves_locked = request.leaves_locked,
+       .masters = request.is_cluster_port ? cluster_.masters : nullptr,
        .begin = request.cursor,
        .cursor = request.cursor,
        .after = std::move(request.after),
@@ -68,6 +69,7 @@ void Scanner::on_keys(RequestId id, KeysRequest request) {
        .database = request.database,
        .visible = std::move(request.visible),
        .leaves_locked = request.leaves_locked,
+       .masters = request.is_cluster_port ? cluster_.masters : nullptr,
        .batch = kPartitionsAtOnce});
 }
 
@@ -79,7 +81,7 @@ void Scanner::add(Call call) {
   } else if (call.after &&
              storage::position_of(*call.after) != static_cast<uint32_t>(call.cursor)) {
     finish(call, ErrorReply{ErrorReply::kError, "invalid cursor"});
-  } else if (call.cursor >> kPositionBits >= cluster_.view->partitions()) {
+  } else if (!skip_to_covered(call)) {
     finish(call, ScanReply{});  // as Redis, which takes any number for a cursor
   } else if (calls_.size() == kCallsMax) {
     finish(call, ErrorReply{ErrorReply::kBusy,
@@ -89,7 +91,18 @@ void Scanner::add(Call call) {
   }
 }
 
+bool Scanner::skip_to_covered(Call& call) const {
+  for (uint64_t partition = call.cursor >> kPositionBits;
+       partition < cluster_.view->partitions();) {
+    if (call.masters == nullptr || call.masters->is_own(static_cast<uint32_t>(partition)))
+      return true;
+    call.cursor = ++partition << kPositionBits;
+  }
+  return false;
+}
+
 void Scanner::begin(Call call) {
+  call.begin = call.cursor;
   last_number_ = last_number_ % UINT32_MAX + 1;
   Call& begun = calls_.emplace(last_number_, std::move(call)).first->second;
   begun.ends_at = begun.wants_all ? kNever : runtime_.now.at + kScanTimeMax;
@@ -126,8 +139,12 @@ void Scanner::read_on(uint32_t number, Call& call) {
   const auto first = static_cast<uint32_t>(call.cursor >> kPositionBits);
   const uint32_t left = kRangesAtOnce - std::min(ranges_awaited_, kRangesAtOnce - 1);
   const uint32_t share = std::min(left, share_of(call));
-  const uint32_t count =
+  uint32_t count =
       std::min({call.batch, call.batch_max, share, cluster_.view->partitions() - first});
+  // A batch has no gaps, so it ends before the first partition of another master.
+  for (uint32_t i = 1; call.masters != nullptr && i < count; ++i) {
+    if (!call.masters->is_own(first + i)) count = i;
+  }
   call.ranges.assign(count, std::nullopt);
   call.awaited = count;
   call.taken = call.steps = 0;
@@ -228,9 +245,7 @@ Scanner::Next Scanner::take_ranges(Call& call) {
     const bool ends = range->cursor == storage::kPositionsEnd;
     call.cursor =
         ends ? (partition + 1) << kPositionBits : partition << kPositionBits | range->cursor;
-    if (call.cursor >> kPositionBits == cluster_.view->partitions()) {
-      return finish(call, ScanReply{0, std::move(call.keys)});
-    }
+    if (!skip_to_covered(call)) return finish(call, ScanReply{0, std::move(call.keys)});
     // A range that does not end its partition would leave a gap before the next one.
     is_cut_short = !ends && call.looked_at < call.count;
     if (!ends || call.looked_at >= call.count || found_bytes_ >= kFoundBytesMax) break;

@@ -69,6 +69,8 @@ class Scanner final : public Part {
     VisibleKeys visible{};
     bool is_exhaustive = false;
     bool leaves_locked = false;
+    // If it is set, the call covers only the partitions of which this daemon is the master.
+    std::shared_ptr<const SlotMasters> masters{};
     // Its level is above a majority, so it can wait for a silent owner. Such calls leave half of
     // the ranges to others.
     bool is_strict = false;
@@ -93,6 +95,8 @@ class Scanner final : public Part {
   };
 
   void add(Call call);
+  // Moves the cursor past the partitions that the call leaves out. False: no partition is left.
+  bool skip_to_covered(Call& call) const;
   void begin(Call call);
   void set_timer(uint32_t number, Call& call);
   // Of kRangesAtOnce; at least 1.

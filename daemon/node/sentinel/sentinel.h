@@ -36,6 +36,8 @@ class Sentinel final : public Part {
     if (has_news_ || fitness != fitness_) look(fitness);
   }
   void on_deadline(uint64_t /*cookie*/) override { has_news_ = true; }
+  // False while this daemon may be wrong about which members live.
+  bool trusts_view() const { return trusts_view_; }
 
  private:
   // The subscribers at one IP address.

@@ -42,6 +42,8 @@ class Tracker final : public Part {
   // This owner has answered reads.
   void on_records(NodeId owner);
   void on_view_changed();
+  // A client of the cluster port may not listen yet at the new master of a key that it has cached.
+  void on_own_slots_changed();
   void on_deadline(uint64_t cookie) override;
 
   size_t clients() const { return clients_.size(); }

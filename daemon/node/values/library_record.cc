@@ -1,5 +1,6 @@
 #include "daemon/node/values/library_record.h"
 
+#include <algorithm>
 #include <bit>
 #include <set>
 #include <utility>
@@ -46,17 +47,23 @@ std::string apply_library_change(pb::LibraryChange change, pb::Libraries& librar
   for (const pb::Library& library : change.added()) {
     if (!names.insert(library.name()).second) return exists(library.name());
   }
+  const auto is_added_again = [&change](const pb::Library& library) {
+    return change.is_repeatable() &&
+           std::ranges::contains(change.added(), library.code(), &pb::Library::code);
+  };
   if (change.kind() == pb::LibraryChange::DELETE) names.insert(change.deleted());
   pb::Libraries before = std::exchange(libraries, {});
   for (pb::Library& library : *before.mutable_all()) {
     if (!names.contains(library.name())) {
       if (change.kind() != pb::LibraryChange::FLUSH) *libraries.add_all() = std::move(library);
-    } else if (change.kind() == pb::LibraryChange::APPEND) {
+    } else if (change.kind() == pb::LibraryChange::APPEND && !is_added_again(library)) {
       return exists(library.name());
     }
   }
-  if (change.kind() == pb::LibraryChange::DELETE && libraries.all_size() == before.all_size())
+  if (change.kind() == pb::LibraryChange::DELETE && !change.is_repeatable() &&
+      libraries.all_size() == before.all_size()) {
     return "ERR Library not found";
+  }
   for (pb::Library& library : *change.mutable_added()) *libraries.add_all() = std::move(library);
 
   std::set<std::string> functions;
@@ -117,6 +124,7 @@ std::expected<pb::LibraryChange, std::string> library_change_of(const ScriptRequ
                                                                 uint64_t& work) {
   pb::LibraryChange change;
   change.set_kind(request.change);
+  change.set_is_repeatable(request.is_repeatable);
   if (request.change == pb::LibraryChange::DELETE) change.set_deleted(request.words.front());
   if (request.verb == ScriptRequest::Verb::kRemoveLibraries) return change;
   change.set_is_restore(request.verb == ScriptRequest::Verb::kRestoreLibraries);

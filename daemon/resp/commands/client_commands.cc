@@ -94,6 +94,7 @@ std::string read_client_filters(const Arguments& arguments, const Connection& ca
 void request_clients(node::ClientsRequest asked, Rendering rendering, const Connection& caller,
                      Action& action) {
   asked.order.set_caller(caller.info.client_id());
+  asked.is_cluster_port = caller.info.is_cluster_port();
   request(std::move(asked), rendering, action);
   action.is_barrier = true;  // later commands neither show in the list, nor outlive the connection
 }

@@ -1,45 +1,73 @@
-// What the clients of a Redis Cluster ask. Any daemon answers for all keys and all subscribers, so
-// together they are one node: of several, a client would add up the answers.
+// What the clients of a Redis Cluster ask, and how they are sent to the master of a key
+// (node/slots/README.md).
+#include <algorithm>
 #include <array>
 #include <cstdint>
+#include <format>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "daemon/resp/commands.h"
 #include "daemon/resp/commands/handlers.h"
+#include "placement/compat/redis_slots.h"
 
 namespace torc::resp {
 namespace {
 
-// CRC-16/XMODEM of the key, or of what stands between its first braces, in 14 bits.
-int64_t cluster_slot_of(std::string_view key) {
-  const size_t open = key.find('{');
-  const size_t close = key.find('}', open);
-  if (close != std::string_view::npos && close > open + 1)
-    key = key.substr(open + 1, close - open - 1);
-  uint32_t crc = 0;
-  for (const char c : key) {
-    crc ^= uint32_t{static_cast<uint8_t>(c)} << 8;
-    for (int bit = 0; bit < 8; ++bit) crc = (crc & 0x8000) != 0 ? crc << 1 ^ 0x1021 : crc << 1;
+using node::SlotMasters;
+
+constexpr std::string_view kClusterDown =
+    "CLUSTERDOWN this daemon cannot tell which members serve: it is starting, or reaches too few "
+    "of them";
+
+struct SlotRange {
+  uint32_t first;
+  uint32_t last;
+  uint16_t master;
+};
+
+std::vector<SlotRange> ranges_of(const SlotMasters& table) {
+  std::vector<SlotRange> ranges;
+  uint32_t first = 0;
+  for (const SlotMasters::Partition& partition : table.partitions) {
+    if (ranges.empty() || ranges.back().master != partition.master)
+      ranges.push_back({first, 0, partition.master});
+    first += table.slots_per_partition();
+    ranges.back().last = first - 1;
   }
-  return crc & 0x3fff;
+  return ranges;
 }
 
-constexpr int64_t kLastSlot = 16'383;
-constexpr std::string_view kClusterNodeId = "746f726300000000000000000000000000000000";
-
-void write_cluster_slots(const ClusterNode& node, ReplyWriter& writer) {
-  writer.array(1);
-  writer.array(3);
-  writer.integer(0);
-  writer.integer(kLastSlot);
-  writer.array(4);
-  writer.bulk(node.host);
-  writer.integer(node.port);
-  writer.bulk(kClusterNodeId);
-  writer.map(0);
+// By the place of the member in the table.
+std::vector<std::vector<SlotRange>> ranges_by_member(const SlotMasters& table) {
+  std::vector<std::vector<SlotRange>> ranges(table.members.size());
+  for (const SlotRange& range : ranges_of(table)) ranges[range.master].push_back(range);
+  return ranges;
 }
 
-void write_cluster_shards(const ClusterNode& node, ReplyWriter& writer) {
+// Redis names a node by 40 hexadecimal digits.
+std::string node_name_of(const SlotMasters::Member& member) {
+  return std::format("{:0<40}", member.id.to_string());
+}
+
+void write_cluster_slots(const SlotMasters& table, ReplyWriter& writer) {
+  const std::vector<SlotRange> ranges = ranges_of(table);
+  writer.array(ranges.size());
+  for (const SlotRange& range : ranges) {
+    const SlotMasters::Member& master = table.members[range.master];
+    writer.array(3);
+    writer.integer(range.first);
+    writer.integer(range.last);
+    writer.array(4);
+    writer.bulk(master.host);
+    writer.integer(master.port);
+    writer.bulk(node_name_of(master));
+    writer.map(0);
+  }
+}
+
+void write_cluster_shards(const SlotMasters& table, ReplyWriter& writer) {
   const auto text = [&](std::string_view name, std::string_view value) {
     writer.bulk(name);
     writer.bulk(value);
@@ -48,41 +76,92 @@ void write_cluster_shards(const ClusterNode& node, ReplyWriter& writer) {
     writer.bulk(name);
     writer.integer(value);
   };
-  writer.array(1);
-  writer.map(2);
-  writer.bulk("slots");
-  writer.array(2);
-  writer.integer(0);
-  writer.integer(kLastSlot);
-  writer.bulk("nodes");
-  writer.array(1);
-  writer.map(7);
-  text("id", kClusterNodeId);
-  number("port", node.port);
-  text("ip", node.host);
-  text("endpoint", node.host);
-  text("role", "master");
-  number("replication-offset", 0);
-  text("health", "online");
+  const auto ranges = ranges_by_member(table);
+  writer.array(table.members.size());
+  for (size_t place = 0; place < table.members.size(); ++place) {
+    const SlotMasters::Member& member = table.members[place];
+    writer.map(2);
+    writer.bulk("slots");
+    writer.array(2 * ranges[place].size());
+    for (const SlotRange& range : ranges[place]) {
+      writer.integer(range.first);
+      writer.integer(range.last);
+    }
+    writer.bulk("nodes");
+    writer.array(1);
+    writer.map(7);
+    text("id", node_name_of(member));
+    number("port", member.port);
+    text("ip", member.host);
+    text("endpoint", member.host);
+    text("role", "master");
+    number("replication-offset", 0);
+    text("health", "online");
+  }
 }
 
-void write_cluster_nodes(const ClusterNode& node, ReplyWriter& writer) {
-  writer.verbatim(std::string(kClusterNodeId) + " " + node.host + ":" + std::to_string(node.port) +
-                  "@0 myself,master - 0 0 1 connected 0-" + std::to_string(kLastSlot) + "\n");
+void write_cluster_nodes(const SlotMasters& table, ReplyWriter& writer) {
+  const auto ranges = ranges_by_member(table);
+  std::string lines;
+  for (size_t place = 0; place < table.members.size(); ++place) {
+    const SlotMasters::Member& member = table.members[place];
+    lines += std::format("{} {}:{}@0 {} - 0 0 {} connected", node_name_of(member), member.host,
+                         member.port, place == 0 ? "myself,master" : "master", table.epoch);
+    for (const SlotRange& range : ranges[place])
+      lines += std::format(" {}-{}", range.first, range.last);
+    lines += '\n';
+  }
+  writer.verbatim(lines);
 }
 
-void write_cluster_info(const ClusterNode& /*node*/, ReplyWriter& writer) {
+void write_cluster_info(const SlotMasters& table, ReplyWriter& writer) {
+  const auto masters = std::ranges::count_if(ranges_by_member(table),
+                                             [](const auto& ranges) { return !ranges.empty(); });
   writer.verbatim(
-      "cluster_state:ok\r\ncluster_slots_assigned:16384\r\ncluster_slots_ok:16384\r\n"
-      "cluster_slots_pfail:0\r\ncluster_slots_fail:0\r\ncluster_known_nodes:1\r\n"
-      "cluster_size:1\r\ncluster_current_epoch:1\r\ncluster_my_epoch:1\r\n");
+      std::format("cluster_state:{0}\r\ncluster_slots_assigned:16384\r\ncluster_slots_ok:16384\r\n"
+                  "cluster_slots_pfail:0\r\ncluster_slots_fail:0\r\ncluster_known_nodes:{1}\r\n"
+                  "cluster_size:{2}\r\ncluster_current_epoch:{3}\r\ncluster_my_epoch:{3}\r\n",
+                  table.is_trusted ? "ok" : "fail", table.members.size(), masters, table.epoch));
 }
 
-void write_cluster_id(const ClusterNode& /*node*/, ReplyWriter& writer) {
-  writer.bulk(kClusterNodeId);
+void write_cluster_id(const SlotMasters& table, ReplyWriter& writer) {
+  writer.bulk(node_name_of(table.members.front()));
+}
+
+std::optional<uint16_t> first_slot_of(const Command& command, const Arguments& arguments) {
+  // Most commands have their first key in a fixed place, which saves listing all.
+  if (command.keys.first != 0) return placement::compat::redis_slot(arguments[command.keys.first]);
+  if (!command.has_keys()) return std::nullopt;
+  const std::vector<size_t> keys = command.keys_in(arguments);
+  if (keys.empty()) return std::nullopt;
+  return placement::compat::redis_slot(arguments[keys.front()]);
 }
 
 }  // namespace
+
+bool redirects(const Command& command, const Arguments& arguments, Connection& connection,
+               Action& action) {
+  Transaction& transaction = connection.transaction;
+  // A library would send the transaction to the master without its WATCH.
+  if (command.handler == handlers::watch || (!transaction.is_open && transaction.watches_any()))
+    return false;
+  const bool is_exec = command.handler == handlers::exec;
+  if (transaction.is_open && !is_exec) {
+    // A library that gets MOVED for a queued command would run a part of the transaction, or all of
+    // it twice. So only EXEC is redirected.
+    if (!transaction.slot) transaction.slot = first_slot_of(command, arguments);
+    return false;
+  }
+  if (is_exec && (transaction.watches_any() || !transaction.refusal.empty())) return false;
+  const std::optional<uint16_t> slot =
+      is_exec ? transaction.slot : first_slot_of(command, arguments);
+  const SlotMasters::Member* const master =
+      slot ? connection.info.cluster->redirect_for(*slot) : nullptr;
+  if (master == nullptr) return false;
+  answer_error(std::format("MOVED {} {}:{}", *slot, master->host, master->port), action);
+  if (is_exec) transaction = {};
+  return true;
+}
 
 namespace handlers {
 
@@ -90,7 +169,8 @@ void cluster(const Arguments& arguments, Connection& connection, Action& action)
   // Libraries that detect a cluster look for these words of Redis.
   if (!connection.info.cluster)
     return answer_refusal("ERR This instance has cluster support disabled", action);
-  using Write = void (*)(const ClusterNode&, ReplyWriter&);
+  const SlotMasters& table = *connection.info.cluster;
+  using Write = void (*)(const SlotMasters&, ReplyWriter&);
   constexpr auto kVerbs =
       std::to_array<std::pair<std::string_view, Write>>({{"SLOTS", write_cluster_slots},
                                                          {"SHARDS", write_cluster_shards},
@@ -101,7 +181,8 @@ void cluster(const Arguments& arguments, Connection& connection, Action& action)
   for (const auto& [word, write] : kVerbs) {
     if (!equals_word(arguments[1], word)) continue;
     if (arguments.size() > 2) return answer_wrong_arity("cluster|" + lower_case(word), action);
-    return write(*connection.info.cluster, writer);
+    if (!table.is_trusted && word != "INFO") return answer_error(kClusterDown, action);
+    return write(table, writer);
   }
   if (!equals_word(arguments[1], "KEYSLOT")) {
     return answer_refusal("ERR unknown subcommand '" + escaped(arguments[1], 64) +
@@ -109,7 +190,7 @@ void cluster(const Arguments& arguments, Connection& connection, Action& action)
                           action);
   }
   if (arguments.size() != 3) return answer_wrong_arity("cluster|keyslot", action);
-  writer.integer(cluster_slot_of(arguments[2]));
+  writer.integer(placement::compat::redis_slot(arguments[2]));
 }
 
 void accept(const Arguments& /*arguments*/, Connection& connection, Action& action) {

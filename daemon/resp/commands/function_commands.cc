@@ -128,7 +128,9 @@ void function(const Arguments& arguments, Connection& connection, Action& action
     for (const std::string_view line : kFunctionHelp) writer.simple(line);
     return;
   }
-  node::ScriptRequest asked{.verb = what->verb, .protocol = connection.protocol};
+  node::ScriptRequest asked{.verb = what->verb,
+                            .protocol = connection.protocol,
+                            .is_repeatable = connection.info.is_cluster_port()};
   const std::string error = what->read != nullptr ? what->read(arguments, asked) : "";
   if (!error.empty()) return answer_error(error, action);
   request(std::move(asked), Rendering::kReply, action);

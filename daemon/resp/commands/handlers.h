@@ -13,6 +13,8 @@
 
 namespace torc::resp {
 
+struct Command;
+
 // Errors that several handlers use.
 void answer_error(std::string_view text, Action& action);
 // As in Action::is_refused.
@@ -168,6 +170,14 @@ std::optional<node::Level> parse_level(std::string_view text, bool is_read, Conn
 std::optional<node::Level> level_option(const Arguments& arguments, size_t from, bool is_read,
                                         node::Level otherwise, Connection& connection,
                                         Action& action);
+// For each command at the cluster port. True: its key has another master, and the action holds
+// MOVED.
+bool redirects(const Command& command, const Arguments& arguments, Connection& connection,
+               Action& action);
+// For each command at the Sentinel port; `command` is null if it is unknown. True: the action is
+// filled in. False: the command runs as at the client port.
+bool answer_as_sentinel(const Command* command, const Arguments& arguments, Connection& connection,
+                        Action& action);
 // Where the connection comes from.
 Address client_of(const Connection& connection);
 // The patterns of the keys, and channels, that the user may see.

@@ -50,7 +50,9 @@ void subscribe(const Arguments& arguments, Connection& connection, Action& actio
                                : name.starts_with('p') ? node::TopicKind::kPattern
                                                        : node::TopicKind::kShardChannel;
   request(node::SubscribeRequest{name.contains("unsub") ? Verb::kRemove : Verb::kAdd, kind,
-                                 connection.protocol, *std::move(names), client_of(connection)},
+                                 connection.protocol, *std::move(names), client_of(connection),
+                                 connection.info.is_cluster_port(),
+                                 connection.info.port == Port::kSentinel},
           Rendering::kReply, action);
   action.is_barrier = true;
 }
@@ -78,6 +80,7 @@ void pubsub(const Arguments& arguments, Connection& connection, Action& action) 
     return answer_wrong_arity("pubsub|" + what, action);
   }
   if (connection.transaction.is_open) return queue_question(arguments, connection, action);
+  asked.is_cluster_port = connection.info.is_cluster_port();
   request(std::move(asked), Rendering::kReply, action);
 }
 

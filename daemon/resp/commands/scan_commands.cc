@@ -24,7 +24,8 @@ void begin_scan(const Arguments& arguments, bool is_exhaustive, Connection& conn
                             .level = connection.read_level,
                             .visible = keys_of(connection.user),
                             .is_exhaustive = is_exhaustive,
-                            .database = connection.database};
+                            .database = connection.database,
+                            .is_cluster_port = connection.info.is_cluster_port() && !is_exhaustive};
   if (colon != std::string_view::npos) request.after = arguments[1].substr(colon + 1);
   if (request.after && storage::plain_name(*request.after).size() > node::kKeyBytesMax) {
     return answer_error("ERR invalid cursor", action);
@@ -94,17 +95,22 @@ void hot_keys(const Arguments& /*arguments*/, Connection& connection, Action& ac
 }
 
 void random_key(const Arguments& /*arguments*/, Connection& connection, Action& action) {
-  request(
-      node::RandomKeyRequest{connection.read_level, keys_of(connection.user), connection.database},
-      Rendering::kKey, action);
+  request(node::RandomKeyRequest{.level = connection.read_level,
+                                 .visible = keys_of(connection.user),
+                                 .database = connection.database,
+                                 .is_cluster_port = connection.info.is_cluster_port()},
+          Rendering::kKey, action);
 }
 
 void keys(const Arguments& arguments, Connection& connection, Action& action) {
   if (connection.transaction.is_open) return queue_question(arguments, connection, action);
   action.kind = Action::Kind::kRequest;
   action.rendering = Rendering::kKeys;
-  action.request = node::KeysRequest{std::string(arguments[1]), connection.read_level,
-                                     keys_of(connection.user), connection.database};
+  action.request = node::KeysRequest{.pattern = std::string(arguments[1]),
+                                     .level = connection.read_level,
+                                     .visible = keys_of(connection.user),
+                                     .database = connection.database,
+                                     .is_cluster_port = connection.info.is_cluster_port()};
 }
 
 }  // namespace handlers

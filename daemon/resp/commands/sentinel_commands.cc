@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "daemon/resp/commands.h"
 #include "daemon/resp/commands/handlers.h"
 
 namespace torc::resp {
@@ -59,6 +60,13 @@ Address client_of(const Connection& connection) {
   return Address::parse(connection.info.remote).value_or(Address());
 }
 
+bool answer_as_sentinel(const Command* command, const Arguments& arguments,
+                        Connection& /*connection*/, Action& action) {
+  if (command != nullptr && !command->has_keys() && !command->writes()) return false;
+  answer_error("ERR unknown command '" + escaped(arguments[0], 64) + "'", action);
+  return true;
+}
+
 namespace handlers {
 
 void sentinel(const Arguments& arguments, Connection& connection, Action& action) {
@@ -68,7 +76,8 @@ void sentinel(const Arguments& arguments, Connection& connection, Action& action
       return answer_wrong_arity("sentinel|" + lower_case(question.word), action);
     return request(
         node::SentinelRequest{question.verb, std::string(question.has_name ? arguments[2] : ""),
-                              client_of(connection), connection.protocol},
+                              client_of(connection), connection.protocol,
+                              connection.info.port == Port::kSentinel},
         Rendering::kReply, action);
   }
   if (!equals_word(arguments[1], "HELP"))

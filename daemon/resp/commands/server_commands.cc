@@ -274,13 +274,14 @@ void config(const Arguments& arguments, Connection& connection, Action& action) 
 void dbsize(const Arguments&, Connection& connection, Action& action) {
   action.kind = Action::Kind::kRequest;
   action.rendering = Rendering::kNumber;
-  action.request = node::SizeRequest{connection.database};
+  action.request = node::SizeRequest{connection.database, connection.info.is_cluster_port()};
 }
 
 void info(const Arguments& arguments, Connection& connection, Action& action) {
   if (arguments.size() > kPatternsMax) return answer_error("ERR syntax error", action);
   node::InfoRequest request;
-  request.is_redis_cluster = connection.info.cluster.has_value();
+  request.is_redis_cluster = connection.info.cluster != nullptr;
+  request.is_cluster_port = connection.info.is_cluster_port();
   for (size_t i = 1; i < arguments.size(); ++i) {
     request.sections.push_back(lower_case(arguments[i].substr(0, 64)));
   }

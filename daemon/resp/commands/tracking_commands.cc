@@ -149,7 +149,8 @@ void client_tracking(const Arguments& arguments, Connection& connection, Action&
                              .is_noloop = tracking.is_noloop,
                              .redirect = tracking.redirect,
                              .prefixes = {tracking.prefixes.begin(), tracking.prefixes.end()},
-                             .user = std::string(connection.user_name())},
+                             .user = std::string(connection.user_name()),
+                             .is_cluster_port = connection.info.is_cluster_port()},
           Rendering::kReply, action);
   action.is_barrier = true;
   if (connection.transaction.is_open) connection.transaction.tracking.emplace();

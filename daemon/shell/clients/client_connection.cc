@@ -46,13 +46,18 @@ constexpr std::string_view kPlainWords =
 resp::SessionInfo session_info(uint32_t id, const Address& remote, const Address& local,
                                const ServerFacts& server, bool needs_user,
                                ClientConnection::Owner& owner) {
-  const bool is_cluster = server.cluster && server.cluster->port == local.port;
+  const auto further = server.ports.find(local.port);
+  const resp::Port port = further != server.ports.end() ? further->second : resp::Port::kClient;
+  std::shared_ptr<const node::SlotMasters> cluster;
+  if (port == resp::Port::kOneNodeCluster) cluster = server.one_node_cluster;
+  if (port == resp::Port::kCluster) cluster = owner.slot_masters();
   return {id,
           remote.to_string(),
           local.to_string(),
           server.version,
           needs_user,
-          is_cluster ? server.cluster : std::nullopt,
+          port,
+          std::move(cluster),
           owner.logs(),
           std::bind_front(&ClientConnection::Owner::has_client, &owner),
           server.client_id_base,

@@ -6,6 +6,7 @@
 #include <uv.h>
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -32,7 +33,9 @@ enum class ClientStop {
 // What a daemon tells its clients about itself.
 struct ServerFacts {
   std::string version;
-  std::optional<resp::ClusterNode> cluster{};  // for those that connect to its port
+  std::map<uint16_t, resp::Port> ports{};  // beside the client port
+  std::shared_ptr<const node::SlotMasters>
+      one_node_cluster{};  // for those that connect to its port
   // As in resp::SessionInfo.
   uint64_t client_id_base = 0;
   bool syncs_each_write = true;
@@ -52,6 +55,7 @@ class ClientConnection : private resp::SessionEnv {
     virtual bool has_time() = 0;
     virtual HandshakeBudget& handshakes() = 0;
     virtual resp::CommandLogs logs() = 0;
+    virtual std::shared_ptr<const node::SlotMasters> slot_masters() const = 0;
     virtual bool has_client(uint32_t id, std::string_view user) = 0;
     virtual void on_client_read(size_t bytes) = 0;
     virtual void on_client_written(size_t bytes) = 0;
@@ -154,6 +158,9 @@ class ClientConnection : private resp::SessionEnv {
   void on_permit() override { mark_dirty(); }
   bool has_unread_bytes() override;
   resp::SocketFacts socket_facts() const override;
+  std::shared_ptr<const node::SlotMasters> slot_masters() const override {
+    return owner_.slot_masters();
+  }
   void on_audited(std::string_view words) override;
   std::optional<resp::LoginResult> log_in(const std::string& user,
                                           const std::string& password) override;

@@ -39,6 +39,9 @@ class ClientPool {
 
   // While this is set, each client gets an error that says why, and is closed.
   void set_denied(bool is_denied) { totals_.is_denied = is_denied; }
+  void set_slot_masters(std::shared_ptr<const node::SlotMasters> masters) {
+    totals_.slot_masters = std::move(masters);
+  }
 
   void on_reply(node::RequestId id, node::Reply&& reply);
   // Writes ready output, or passes it on. Call once per turn of the loop.

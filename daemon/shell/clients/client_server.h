@@ -76,6 +76,8 @@ struct ClientTotals {
   std::atomic<size_t> buffer_bytes = 0;  // of those, without a permit, and in no backlog
   std::atomic<size_t> backlog_bytes = 0;
   std::atomic<bool> is_denied = false;  // as node::Node::denies_clients()
+  std::atomic<std::shared_ptr<const node::SlotMasters>> slot_masters =
+      std::make_shared<const node::SlotMasters>();
   LoginQueue logins;
   ClientDirectory directory;
   SharedSlowLog slow_log{resp::SlowLogSettings()};
@@ -135,6 +137,9 @@ class ClientServer : private ClientConnection::Owner {
   }
   resp::CommandLogs logs() override {
     return {&totals_.slow_log, &totals_.large_requests, &totals_.large_replies};
+  }
+  std::shared_ptr<const node::SlotMasters> slot_masters() const override {
+    return totals_.slot_masters;
   }
   void on_client_read(size_t bytes) override {
     read_bytes_ += bytes;

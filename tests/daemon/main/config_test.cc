@@ -187,7 +187,7 @@ TEST_CASE("config: a bad value is told with its flag, in one line, and exits wit
       {{"--data-dir", "d", "--partitions", "3000"}, "--partitions 3000: expected a power of two"},
       {{"--data-dir", "d", "--partitions", "131072"}, "--partitions 131072"},
       {{"--data-dir", "d", "--policy", "roulette"},
-       "--policy roulette: expected balanced, rendezvous or token-ring"},
+       "--policy roulette: expected balanced, grouped, rendezvous or token-ring"},
       {{"--data-dir", "d", "--policy", "modulo"}, "--policy modulo: expected balanced, rendezvous"},
       {{"--data-dir", "d", "--durability", "never"},
        "--durability never: expected sync or interval"},
@@ -416,6 +416,18 @@ TEST_CASE("config: --sentinel-name is one word") {
   CHECK(parse_flags({"--data-dir", "d", "--sentinel-name", "jobs"})->sentinel_name == "jobs");
   for (const char* wrong : {"", "a b", "a\n"})
     CHECK(!parse_flags({"--data-dir", "d", "--sentinel-name", wrong}));
+}
+
+TEST_CASE("config: the ports for cluster clients and for Sentinel clients are their own") {
+  const auto config =
+      parse_flags({"--data-dir", "d", "--cluster-port", "7301", "--sentinel-port", "26379"});
+  CHECK(config->cluster_port == 7301);
+  CHECK(config->sentinel_port == 26379);
+  for (const char* wrong : {"", "0", "65536", "host:7301", "7001"})
+    CHECK(!parse_flags({"--data-dir", "d", "--cluster-port", wrong}));
+  CHECK(!parse_flags({"--data-dir", "d", "--cluster-port", "7301", "--redis-cluster", "pods"}));
+  CHECK(!parse_flags({"--data-dir", "d", "--cluster-port", "7301", "--sentinel-port", "7301"}));
+  CHECK(!parse_flags({"--data-dir", "d", "--policy", "grouped", "--partitions", "32768"}));
 }
 
 TEST_CASE("config: the node of --redis-cluster is a host for clients, at a port of its own") {

@@ -4,11 +4,13 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string_view>
 
 #include "daemon/node/base/interface/channel.h"
 #include "daemon/node/base/interface/request.h"
+#include "daemon/node/base/interface/slot_masters.h"
 #include "daemon/node/base/proto/peer.pb.h"
 #include "membership/address.h"
 #include "membership/instant.h"
@@ -37,6 +39,11 @@ constexpr std::string_view kNoClusterWords =
     "With "
     "--bootstrap-expect and --join it does whichever is needed";
 
+// The error of a daemon that has a cluster port in a cluster of another policy.
+constexpr std::string_view kNeedsSlotsWords =
+    "--cluster-port needs a cluster that is created with --policy grouped. In any other, "
+    "--redis-cluster serves the clients of a Redis Cluster";
+
 class Env {
  public:
   virtual ~Env() = default;
@@ -61,6 +68,9 @@ class Env {
   }
   // Fills in what only the server of the clients knows.
   virtual void describe_clients(InfoRequest& /*info*/) const {}
+  // The clients of the cluster port go by this table from now on. Only called if there is that
+  // port.
+  virtual void set_slot_masters(const std::shared_ptr<const SlotMasters>& /*masters*/) {}
 
   // From now on, frames carry this cluster id and frames of other clusters are refused.
   virtual void set_cluster(uint64_t cluster_id) = 0;

@@ -49,7 +49,11 @@ struct NodeConfig {
   Address client;           // as clients reach it
   Address listens;          // for peers, where `peer` is forwarded to; empty: the same, or unknown
   std::string client_host;  // the host name by which clients call `client`; empty: it has none
-  uint32_t weight = 1;      // 0: it joins as a member without data
+  // Further ports at the host of `client`, for clients of a Redis Cluster and of a Sentinel; 0:
+  // none.
+  uint16_t cluster_port = 0;
+  uint16_t sentinel_port = 0;
+  uint32_t weight = 1;  // 0: it joins as a member without data
   std::string rack;
   membership::Tags tags;
   std::string sentinel_name = "torc";  // of the master for which clients ask

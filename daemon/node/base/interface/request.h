@@ -231,6 +231,7 @@ struct ScriptRequest {
   pb::LibraryChange::Kind change = pb::LibraryChange::APPEND;
   bool with_code = false;  // of kListLibraries
   Protocol protocol = Protocol::kResp2;
+  bool is_repeatable = false;  // as in pb::LibraryChange
 
   bool only_reads() const {
     using enum Verb;
@@ -255,6 +256,10 @@ struct NotificationsRequest {
 // The patterns of the keys that a client may see; null: all.
 using VisibleKeys = std::shared_ptr<const std::vector<Glob>>;
 
+// Clients of the cluster port ask every master, and add up the answers. So a request with
+// `is_cluster_port` is only about the slots of which this daemon is the master, or about its own
+// connections.
+
 // SCAN: the next keys behind `cursor`, in an order of the daemon's own.
 struct ScanRequest {
   uint64_t cursor = 0;        // 0 begins; then as the last reply says
@@ -270,6 +275,7 @@ struct ScanRequest {
   std::optional<ValueType> type{};       // of plain values; none: any
   std::optional<Database> database = 0;  // none: all
   bool leaves_locked = false;            // in ScanReply::locked, so that it waits for no lock
+  bool is_cluster_port = false;
 };
 // KEYS: all keys of this pattern, or an error when they are too many.
 struct KeysRequest {
@@ -278,6 +284,7 @@ struct KeysRequest {
   VisibleKeys visible{};
   Database database = 0;
   bool leaves_locked = false;  // as in ScanRequest
+  bool is_cluster_port = false;
 };
 // Answered by a ScanReply with one key, or none.
 struct RandomKeyRequest {
@@ -285,6 +292,7 @@ struct RandomKeyRequest {
   VisibleKeys visible{};
   Database database = 0;
   bool leaves_locked = false;  // as in ScanRequest
+  bool is_cluster_port = false;
 };
 
 // TORC.HOTKEYS: the keys that this daemon was asked for most in the last second.
@@ -331,6 +339,8 @@ struct SubscribeRequest {
   Protocol protocol = Protocol::kResp2;
   std::vector<std::string> names{};
   Address client{};  // where the connection comes from
+  bool is_cluster_port = false;
+  bool is_sentinel_port = false;
 };
 // CLIENT TRACKING, for the connection that the request's id names; it gets MessageReplies. Answered
 // by a TextReply in RESP. A SubscribeRequest that resets or closes ends it, too.
@@ -344,6 +354,7 @@ struct TrackRequest {
   uint32_t redirect = 0;                // the connection that gets its messages; 0: itself
   std::vector<std::string> prefixes{};  // of mode BCAST, which has at least the empty one
   std::string user{};
+  bool is_cluster_port = false;
 };
 // PUBSUB, about the whole cluster. Answered by a TextReply in RESP.
 struct TopicsRequest {
@@ -351,6 +362,7 @@ struct TopicsRequest {
   TopicKind kind = TopicKind::kChannel;
   std::vector<std::string> words{};  // one pattern, or names
   VisibleKeys visible{};
+  bool is_cluster_port = false;
 };
 
 // SENTINEL. Answered at once, whatever the state of the daemon, by a TextReply in RESP or an error.
@@ -367,6 +379,7 @@ struct SentinelRequest {
   std::string name{};  // of the master; kMasters and kMyId have none
   Address client{};    // where the connection comes from
   Protocol protocol = Protocol::kResp2;
+  bool is_sentinel_port = false;
 };
 
 // CLIENT LIST, KILL and UNBLOCK, about the whole cluster. A list is answered by a TextReply, the
@@ -374,6 +387,7 @@ struct SentinelRequest {
 struct ClientsRequest {
   pb::ClientsOrder order{};
   bool needs_one = false;  // else the answer is an error
+  bool is_cluster_port = false;
 };
 
 struct OwnersRequest {
@@ -384,6 +398,7 @@ struct RingRequest {        // TORC.RING
 };
 struct SizeRequest {  // DBSIZE
   Database database = 0;
+  bool is_cluster_port = false;
 };
 struct StatusRequest {};  // TORC.STATUS
 struct TimeRequest {};    // TIME: answered with milliseconds since the Unix epoch
@@ -397,6 +412,7 @@ struct DurabilityRequest {
 struct InfoRequest {                    // INFO
   std::vector<std::string> sections{};  // in small letters; empty: all
   bool is_redis_cluster = false;        // at the port of its connection
+  bool is_cluster_port = false;
   // What only the server of the clients knows; it fills this in.
   uint64_t clients_connected = 0;
   uint64_t clients_accepted = 0;

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "daemon/node/base/interface/node_config.h"
+#include "daemon/node/base/interface/slot_masters.h"
 #include "daemon/node/base/state/cluster_view.h"
 #include "membership/gossip.h"
 
@@ -33,9 +34,16 @@ class ClusterState {
   std::shared_ptr<const ClusterView> dismissal_view{};
   // Where its members are, as they have told; these count before gossip. Set by Farewell.
   std::map<NodeId, Address> dismissal_addresses{};
+  // Null until this daemon is a member, and if it has no cluster port. Set by the SlotDirectory.
+  std::shared_ptr<const SlotMasters> masters{};
 
   // By which requests are addressed to owners. REQUIRES: the view is set.
   const ClusterView& newest_view() const { return dismissal_view ? *dismissal_view : *view; }
+
+  // Whether this daemon is the master of the key's slot. It is if there are no masters.
+  bool is_master_of(std::string_view key) const {
+    return masters == nullptr || masters->is_own(view->partition_of(key));
+  }
 
   // A member's current address, from gossip; last_address_of() when gossip does not know it.
   Address address_of(NodeId id) const;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "placement/claim.h"
+#include "placement/compat/redis_slots.h"
 #include "placement/hash.h"
 #include "storage/keys/placed_keys.h"
 
@@ -21,6 +22,8 @@ std::expected<std::shared_ptr<const ClusterView>, std::string> ClusterView::buil
   auto source = decode(*topology, body.ring(), Side::kFrom);
   if (!source) return std::unexpected(source.error());
   std::shared_ptr<ClusterView> view(new ClusterView(topology, *std::move(source)));
+  if (view->follows_slots() && view->partitions() > placement::compat::kRedisSlots)
+    return std::unexpected("the ring has more partitions than there are slots");
   if (body.transition().empty()) {
     view->find_uncounted();
     return view;
@@ -113,7 +116,12 @@ uint32_t ClusterView::partition_of(std::string_view key) const {
   if (storage::is_reserved(key)) {
     if (const auto named = storage::named_partition(key)) return *named % partitions();
   }
+  if (follows_slots()) return placement::partition_by_slot(storage::plain_name(key), partitions());
   return placement::partition_of(key, partitions(), topology_->body().parameters().hash_seed());
+}
+
+bool ClusterView::follows_slots() const {
+  return topology_->body().parameters().policy_version() >= placement::kSlotsVersion;
 }
 
 std::map<NodeId, uint32_t> ClusterView::owned_counts() const {

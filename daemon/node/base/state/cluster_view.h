@@ -47,6 +47,8 @@ class ClusterView {
   size_t counted_members() const { return topology_->body().members().size() - uncounted_.size(); }
   uint32_t partitions() const { return source_.table.partitions(); }
   uint32_t partition_of(std::string_view key) const;
+  // Whether a key's partition is given by its slot in a Redis Cluster, as under the policy grouped.
+  bool follows_slots() const;
   // While one daemon takes the place of another, both have the name: "the former n3", "the new n3".
   std::string distinct_name(NodeId member) const;
 
