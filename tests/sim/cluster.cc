@@ -32,6 +32,10 @@ node::NodeConfig node_config(const ClusterOptions& options, size_t i) {
   if (!options.racks.empty()) config.rack = options.racks[i % options.racks.size()];
   config.replication = options.replication;
   config.partitions = options.partitions;
+  if (options.is_grouped) {
+    config.policy = "grouped";
+    config.cluster_port = 7301;
+  }
   config.gossip = options.gossip;
   config.summary_bytes_min = options.summary_bytes_min;
   config.piece_bytes = options.piece_bytes;

@@ -36,6 +36,7 @@ struct ClusterOptions {
   uint32_t bootstrap_expect = 0;
   uint32_t partitions = 16;
   uint32_t replication = 3;
+  bool is_grouped = false;  // it has that policy, and each daemon has a cluster port
   size_t copy_block_bytes = 1 << 20;
   size_t summary_bytes_min = 200;  // so that the workload has small values, and large ones
   size_t piece_bytes = 64 << 10;

@@ -25,7 +25,14 @@ size_t flush_clients(uint64_t seed, const SimulationOptions& options) {
 // The operator counts on a fixed set of members.
 bool is_upgraded(uint64_t seed, const SimulationOptions& options) {
   const bool any = options.upgrade || Random(seed).fork("upgrade").chance(200'000);
-  return any && !options.topology && !options.autopilot && options.bug == PlantedBug::kNone;
+  return any && !options.topology && !options.autopilot && !options.grouped &&
+         options.bug == PlantedBug::kNone;
+}
+
+// The previous release does not have the policy.
+bool is_grouped(uint64_t seed, const SimulationOptions& options) {
+  const bool any = options.grouped || Random(seed).fork("grouped").chance(200'000);
+  return any && !is_upgraded(seed, options) && options.bug == PlantedBug::kNone;
 }
 
 ClusterOptions cluster_options(uint64_t seed, const SimulationOptions& options) {
@@ -38,6 +45,7 @@ ClusterOptions cluster_options(uint64_t seed, const SimulationOptions& options) 
   cluster.verbose = options.verbose;
   cluster.disk.joins_all_writes = options.joins_all_writes;
   cluster.partitions = 4u << random.below(options.restless ? 1 : 4);
+  cluster.is_grouped = is_grouped(seed, options);
   constexpr std::array<uint32_t, 8> kReplications = {3, 3, 3, 3, 3, 5, 2, 1};
   cluster.replication = kReplications[random.below(kReplications.size())];
   // No other copy hides what goes wrong with the only one.

@@ -46,6 +46,7 @@ struct Flags {
   bool queues = false;
   bool flushes = false;
   bool upgrade = false;
+  bool grouped = false;
   bool rules = false;
   std::string without;
   bool verbose = false;
@@ -67,7 +68,7 @@ std::string command_line(const Flags& flags, uint64_t seed) {
          (flags.lasting_cuts ? " --lasting-cuts" : "") + (flags.causal ? " --causal" : "") +
          (flags.atomic ? " --atomic" : "") + (flags.transactions ? " --transactions" : "") +
          (flags.queues ? " --queues" : "") + (flags.flushes ? " --flushes" : "") +
-         (flags.upgrade ? " --upgrade" : "") +
+         (flags.upgrade ? " --upgrade" : "") + (flags.grouped ? " --grouped" : "") +
          (flags.without.empty() ? "" : " --without " + flags.without);
 }
 
@@ -165,6 +166,7 @@ int main(int argc, char** argv) {
   app.add_flag("--flushes", flags.flushes, "clients that flush a database, likewise");
   app.add_flag("--upgrade", flags.upgrade,
                "daemons of two releases, which are finalized, likewise");
+  app.add_flag("--grouped", flags.grouped, "the policy grouped, with cluster ports, likewise");
   app.add_option("--without", flags.without, "switch off one rule of moving data");
   app.add_flag("--rules", flags.rules,
                "switch off each rule of moving data in turn, and search for a seed that notices");
@@ -199,6 +201,7 @@ int main(int argc, char** argv) {
   options.queues = flags.queues;
   options.flushes = flags.flushes;
   options.upgrade = flags.upgrade;
+  options.grouped = flags.grouped;
   options.verbose = flags.verbose;
   if (!flags.without.empty()) {
     const auto rule = torc::sim::parse_rule(flags.without);

@@ -88,6 +88,7 @@ void SimNode::start() {
   ++life_;
   record(EventKind::kStart);
   cluster_id_ = 0;
+  slot_masters_ = nullptr;
   boot_ = chaos_.between(std::chrono::seconds(1), std::chrono::hours(100));
   timer_.reset();
   stop_reason_.reset();

@@ -79,6 +79,7 @@ class SimNode : public node::Env, public NetworkEndpoint {
   void set_join(std::vector<Address> join) { config_.join = std::move(join); }
   void set_join_names(std::vector<std::string> names) { config_.join_names = std::move(names); }
   void set_tags(membership::Tags tags) { config_.tags = std::move(tags); }
+  void set_cluster_port(uint16_t port) { config_.cluster_port = port; }  // of its next life
   // The next life runs another version of torc.
   void install(std::string version) { config_.version = std::move(version); }
   // The next life stands in for the previous release, or is of this one. As an operator would have
@@ -155,6 +156,8 @@ class SimNode : public node::Env, public NetworkEndpoint {
   node::NodeMetrics metrics() const { return node_->metrics(); }
   bool denies_clients() const { return node_->denies_clients(); }
   pb::Place place() const { return node_->place(); }
+  // What its clients at the cluster port go by; null until this life has made a table.
+  const std::shared_ptr<const node::SlotMasters>& slot_masters() const { return slot_masters_; }
 
   // From its next start on it gives this address, and listens where it did.
   void advertise(const Address& peer) { config_.listens = std::exchange(config_.peer, peer); }
@@ -174,6 +177,9 @@ class SimNode : public node::Env, public NetworkEndpoint {
   void ask_again(node::RequestId id, node::Request request);
   uint64_t random() override { return random_.next(); }
   std::optional<std::string> peek(uint32_t partition, std::string_view key, bool may_read) override;
+  void set_slot_masters(const std::shared_ptr<const node::SlotMasters>& masters) override {
+    slot_masters_ = masters;
+  }
   void set_cluster(uint64_t cluster_id) override { cluster_id_ = cluster_id; }
   void log(node::LogLevel level, std::string_view text) override;
   void stop(node::ExitCode code, std::string_view reason) override;
@@ -209,6 +215,7 @@ class SimNode : public node::Env, public NetworkEndpoint {
   std::unique_ptr<node::Node> node_;
   uint64_t life_ = 0;
   uint64_t cluster_id_ = 0;
+  std::shared_ptr<const node::SlotMasters> slot_masters_;
   pb::Place place_;            // as in the file PLACE
   uint64_t self_ = 0;          // the node id it last signed with
   uint64_t clock_floor_ = 0;   // over all lives

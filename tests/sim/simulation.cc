@@ -14,6 +14,7 @@
 #include "tests/sim/copies.h"
 #include "tests/sim/flush_workload.h"
 #include "tests/sim/history.h"
+#include "tests/sim/master_check.h"
 #include "tests/sim/operators.h"
 #include "tests/sim/queue_workload.h"
 #include "tests/sim/refusal_check.h"
@@ -78,6 +79,7 @@ class Run {
     operators_.end();
     if (options_.topology) compare_topology();
     become_equal();
+    if (shape_.cluster.is_grouped) agree_on_masters();
     restore_purge_age();
     if (upgrade_) upgrade_->finish();
     write_everywhere();
@@ -232,6 +234,11 @@ class Run {
     if (!step(kAlarmMax, [&] { return alarms_standing() == 0 && is_settled(); }, kSettlePace)) {
       fail_stuck("an alarm still stands after all faults have ended");
     }
+  }
+
+  void agree_on_masters() {
+    if (!step(kSettleMax, [this] { return compare_masters(cluster_).empty(); }, kSettlePace))
+      fail_stuck("the daemons do not agree on the masters: " + compare_masters(cluster_));
   }
 
   // Without a read, all copies become equal, and what was deleted goes.

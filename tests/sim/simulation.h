@@ -38,6 +38,8 @@ struct SimulationOptions {
   bool flushes = false;
   // The cluster begins with the previous release, likewise; not while its topology changes.
   bool upgrade = false;
+  // The cluster has the policy grouped, likewise; never while it is upgraded.
+  bool grouped = false;
   bool verbose = false;
   // Every write reads what it replaces. The run is the same to the byte.
   bool joins_all_writes = false;
