@@ -12,6 +12,7 @@
 #include "daemon/ctl/counted.h"
 #include "daemon/ctl/files.h"
 #include "daemon/ctl/loss_check.h"
+#include "daemon/ctl/machines.h"
 #include "daemon/ctl/output_file.h"
 #include "daemon/ctl/placement/placement_svg.h"
 #include "daemon/ctl/ring_check.h"
@@ -169,10 +170,12 @@ Outcome check(Client& client, bool json) {
   std::string service_words;
   std::vector<std::string> alarms;       // as programs get them
   std::vector<std::string> alarm_lines;  // for people
+  Machines machines;
   const auto began = std::chrono::steady_clock::now();
   for (int tries = 0; tries < kCheckTries; ++tries) {
     const auto status = fetch_status(client);
     if (!status) return std::unexpected(status.error());
+    machines = machines_of(*status);
     found = check_rings(ask_members(client, *status));
     // A member that does not answer has been named, and needs no second line for its copies.
     const Outcome served =
@@ -203,6 +206,12 @@ Outcome check(Client& client, bool json) {
     const bool is_late = std::chrono::steady_clock::now() - began >= kCheckTries * kCheckInterval;
     if (asks_others && is_late && tries > 0) break;
     std::this_thread::sleep_for(kCheckInterval);
+  }
+  if (has_shared_machine(machines)) {
+    // A daemon that does not tell its ring has been named above.
+    const auto ring = fetch_ring(client);
+    if (const auto crowding = ring ? copies_on_one_machine(machines, ring->saved) : std::nullopt)
+      found.violations.push_back(*crowding);
   }
   const bool is_ok = found.violations.empty();
   if (json) {

@@ -4,12 +4,14 @@
 #include <chrono>
 #include <cstdio>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 #include <thread>
 #include <utility>
 
 #include "daemon/ctl/cluster_status.h"
 #include "daemon/ctl/files.h"
+#include "daemon/ctl/machines.h"
 #include "daemon/ctl/table.h"
 #include "daemon/ctl/terminal.h"
 #include "daemon/ctl/upgrade_step.h"
@@ -20,6 +22,10 @@ namespace torc::ctl {
 namespace {
 
 using Json = nlohmann::json;
+
+std::string restart_unit(const UpgradeStep& step) {
+  return step.restarts_machines ? "machine" : "member";
+}
 
 Json upgrade_json(const Json& status, const UpgradeStep& step) {
   constexpr auto kSteps = std::to_array({"wait", "upgrade", "finalize", "done"});
@@ -36,6 +42,8 @@ Json upgrade_json(const Json& status, const UpgradeStep& step) {
           {"finalized", step.is_finalized},
           {"can_go_back", step.can_go_back},
           {"safe_to_restart", step.obstacle.empty()},
+          {"restart_unit", restart_unit(step)},
+          {"next_members", step.next_members},
           {"obstacle", step.obstacle.empty() ? Json() : Json(step.obstacle)},
           {"step", kSteps.at(std::to_underlying(step.kind))},
           {"next", step.to_string()}};
@@ -50,8 +58,9 @@ std::string upgrade_text(const Json& status, const UpgradeStep& step) {
   const std::string protocol = "protocol   version " + status.at("feature_level").dump() +
                                (step.is_finalized ? ", finalized" : ", not finalized") +
                                (step.can_go_back ? "; any member can go back" : "");
-  const std::string restart = step.obstacle.empty() ? "restart    safe, one member at a time"
-                                                    : "restart    not safe: " + step.obstacle;
+  const std::string restart = step.obstacle.empty()
+                                  ? "restart    safe, one " + restart_unit(step) + " at a time"
+                                  : "restart    not safe: " + step.obstacle;
   std::string text = table.to_string() + "\n";
   for (const std::string& line : {protocol, restart, "next       " + step.to_string()})
     text += fit_to_terminal(line + "\n");
@@ -88,7 +97,12 @@ Outcome show_upgrade(Client& client, bool waits, bool json) {
   }
   const auto status = fetch_status(client);
   if (!status) return std::unexpected(status.error());
-  const UpgradeStep step = next_upgrade_step(*status, version());
+  std::optional<LiveRing> ring;
+  if (has_shared_machine(machines_of(*status))) {
+    if (auto fetched = fetch_ring(client)) ring = *std::move(fetched);
+  }
+  const UpgradeStep step =
+      next_upgrade_step(*status, version(), ring ? &ring->saved.table : nullptr);
   json ? print_json(upgrade_json(*status, step)) : print(upgrade_text(*status, step));
   return {};
 }

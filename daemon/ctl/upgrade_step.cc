@@ -1,11 +1,14 @@
 #include "daemon/ctl/upgrade_step.h"
 
+#include <absl/strings/str_join.h>
+
 #include <algorithm>
 #include <cstdint>
 #include <cstring>
 
 #include "daemon/ctl/cluster_status.h"
 #include "daemon/ctl/counted.h"
+#include "daemon/ctl/machines.h"
 #include "daemon/ctl/wording.h"
 
 namespace torc::ctl {
@@ -67,9 +70,22 @@ bool has_spare_copies(const Json& status) {
   return owners >= 3 && count_in(status, "replication") >= 3;
 }
 
+// The first of the members, and the others of them that share its machine.
+std::vector<std::string> first_with_neighbours(std::vector<std::string> names,
+                                               const Machines& machines) {
+  if (names.empty()) return names;
+  for (const auto& [ip, neighbours] : machines) {
+    if (!neighbours.contains(names.front())) continue;
+    std::erase_if(names, [&](const std::string& name) { return !neighbours.contains(name); });
+    return names;
+  }
+  return {names.front()};
+}
+
 }  // namespace
 
-UpgradeStep next_upgrade_step(const Json& status, const std::string& own_release) {
+UpgradeStep next_upgrade_step(const Json& status, const std::string& own_release,
+                              const placement::RingSnapshot* ring) {
   UpgradeStep step{.obstacle = obstacle_in(status)};
   uint64_t newest_level = 0;  // the previous release does not tell those of the members
   bool may_be_marked = false;
@@ -85,6 +101,11 @@ UpgradeStep next_upgrade_step(const Json& status, const std::string& own_release
   // An upgrade that has begun is ended first, whatever release this tool has.
   if (step.is_finalized && !is_under_way) step.release = newer_of(step.release, own_release);
   step.outdated = others_than(step.release, status);
+  const Machines machines = machines_of(status);
+  step.restarts_machines =
+      ring != nullptr && has_shared_machine(machines) && bears_loss_of_any_machine(status, *ring);
+  step.next_members =
+      first_with_neighbours(step.outdated, step.restarts_machines ? machines : Machines());
   if (step.obstacle.empty() && count_in(status, "failures_survived") == 0) {
     step.lacks_spare_copies = !has_spare_copies(status);
     step.obstacle = step.lacks_spare_copies
@@ -106,6 +127,10 @@ std::string UpgradeStep::to_string() const {
     case Kind::kWait:
       return "wait until it is safe to restart a member: `torc upgrade --wait`";
     case Kind::kUpgrade:
+      if (next_members.size() > 1) {
+        return "install torc " + release + " on the machine of " +
+               absl::StrJoin(next_members, ", ") + ", and restart these daemons";
+      }
       return "install torc " + release + " on " + outdated.front() + ", and restart its daemon";
     case Kind::kFinalize:
       return can_go_back ? "once you no longer want to go back: `torc upgrade finalize`"

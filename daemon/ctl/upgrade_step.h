@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "placement/ring_snapshot.h"
+
 namespace torc::ctl {
 
 struct UpgradeStep {
@@ -14,6 +16,11 @@ struct UpgradeStep {
   Kind kind = Kind::kDone;
   std::string release{};                // that all members are to run
   std::vector<std::string> outdated{};  // the members that run another one, in the order to upgrade
+  // Machines run several members, and the cluster can do without all members of any one machine.
+  bool restarts_machines = false;
+  // The outdated members to restart next: the first, or with `restarts_machines` all on its
+  // machine.
+  std::vector<std::string> next_members{};
   // Why no member should be restarted now; empty: any one may be.
   std::string obstacle{};
   // Some keys have no copy to spare however long one waits, so each restart stops them.
@@ -24,7 +31,8 @@ struct UpgradeStep {
   std::string to_string() const;
 };
 
-// `own_release` is the version of this tool.
-UpgradeStep next_upgrade_step(const nlohmann::json& status, const std::string& own_release);
+// `own_release` is the version of this tool. Without a `ring`, members restart one at a time.
+UpgradeStep next_upgrade_step(const nlohmann::json& status, const std::string& own_release,
+                              const placement::RingSnapshot* ring = nullptr);
 
 }  // namespace torc::ctl
