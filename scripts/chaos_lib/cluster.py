@@ -13,11 +13,13 @@ class Cluster:
     def __init__(self, setup):
         self._setup = setup
         self.network = setup.network
+        self.has_cluster_ports = setup.policy == "grouped"
         self.daemons = {}
         self.changing = None  # the fault that changes the topology; only one may
 
     def create(self, nodes, flags):
         """Starts the first daemons; they are one cluster when `is_settled()`."""
+        flags = [*flags, *["--policy", self._setup.policy] * bool(self._setup.policy)]
         for index in range(1, nodes + 1):
             daemon = self.add(index)
             daemon.start(*(["--bootstrap", *flags] if index == 1 else ["--join", self.daemons[1].peer]))

@@ -13,6 +13,7 @@ import subprocess
 import time
 from collections import namedtuple
 
+from .network import CLUSTER_PORT_OFFSET
 from .sandbox import DIES_WITH_PARENT
 from .volume import Volume
 
@@ -22,8 +23,8 @@ FAILED, REFUSED = 1, 3
 
 # What the daemons of a run share. `programs` is the build folder, `flags` are for torcd, `preloads` are libraries that
 # make clocks wrong or disks slow. Without `has_volumes` all data lies on one disk. `racks` are those of the
-# daemons in order, and repeated.
-Setup = namedtuple("Setup", "folder network programs flags preloads has_volumes racks", defaults=[()])
+# daemons in order, and repeated. With the `policy` grouped, the daemons have cluster ports.
+Setup = namedtuple("Setup", "folder network programs flags preloads has_volumes racks policy", defaults=[(), ""])
 CLEANUP_GRACE = 5  # seconds, instead of a minute, so that short runs see how data that has moved away is deleted
 
 
@@ -83,6 +84,7 @@ class Daemon:
                 [*DIES_WITH_PARENT, *self._network.launcher(self.index), self.programs / "torcd", "--data-dir", self.data,
                  "--name", self.name, "--client", f"{host}:{ports.client}", "--peer", f"{host}:{ports.peer}",
                  "--http", f"{host}:{ports.http}", *_grace_flags(self.programs), *["--rack", self.rack] * bool(self.rack),
+                 *["--cluster-port", str(ports.client + CLUSTER_PORT_OFFSET)] * (self._setup.policy == "grouped"),
                  *["--crash-at", crash_at] * bool(crash_at), *self._network.flags, *self._setup.flags, *self._start_flags],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment, start_new_session=True)
         self.starts.append(time.monotonic_ns())

@@ -2,6 +2,9 @@
 
 A client whose daemon is silent goes on with another one, as real clients do. The silent connection is kept until the
 daemon's deadline has passed: a late answer still counts, and no answer at all is a broken promise.
+
+A routed client uses the cluster ports. After MOVED it sends the same kind of command for the same keys to the named daemon. A write
+gets a new value then, and the first one counts as refused, so the checker notices a daemon that has run it all the same.
 """
 
 import gc
@@ -9,8 +12,9 @@ import random
 import selectors
 import socket
 import time
+from collections import Counter
 
-from . import history
+from . import history, redirects
 from .history import OK, READ, REFUSED, UNKNOWN, WRITE
 from .resp import Parser, ReplyError, encode
 
@@ -32,7 +36,10 @@ NOTHING_WRITTEN = ("LOADING", "UNAVAILABLE", "TOOBIG")
 class Client:
     """One connection and the request that runs on it."""
 
-    def __init__(self):
+    def __init__(self, is_routed):
+        self.is_routed = is_routed
+        self.hops = 0         # how often its request has been redirected
+        self.command = None
         self.socket = None
         self.node = 0
         self.parser = None
@@ -46,20 +53,21 @@ class Client:
 class Load:
     """`pipe` brings the daemons to talk to, {number: address}, or None to end; reports go back through it."""
 
-    def __init__(self, number, clients, keys, seed, levels, pipe):
+    def __init__(self, number, clients, keys, seed, levels, routes, pipe):
         self._random = random.Random(f"{seed} load {number}")
         self._keys = keys
         self._levels = levels
         self._pipe = pipe
         self._next_value = number * 1_000_000_000 + 1
         self._selector = selectors.DefaultSelector()
-        self._clients = [Client() for _ in range(clients)]
+        self._clients = [Client(routes and number % 2 == 1) for number in range(clients)]
         self._waiting = set()     # connections with a request, those that were moved on from included
         self._targets = {}
         self._avoided = {}        # until when, by daemon
         self._done = []           # the history
         self._latencies = []      # since the last report, of answered requests
         self._errors = {}
+        self._redirects = Counter()
         self._stalls = []         # (from, to) of turns that took too long
 
     def run(self, path):
@@ -83,8 +91,8 @@ class Load:
             turn_began = now
             if now >= report_at:
                 report_at = now + REPORT_EVERY
-                self._pipe.send((self._latencies, self._errors, self._stalls))
-                self._latencies, self._errors, self._stalls = [], {}, []
+                self._pipe.send((self._latencies, self._errors, self._stalls, self._redirects))
+                self._latencies, self._errors, self._stalls, self._redirects = [], {}, [], Counter()
         history.save(self._done, path)
         self._pipe.send(None)
 
@@ -131,22 +139,27 @@ class Load:
                 self._close(client)  # it is no member any more
             if client.socket is None and not self._dial(client, now):
                 continue
-            command, client.request = self._choose()
-            client.sent_at = time.monotonic_ns()
-            self._waiting.add(client)
-            try:
-                client.socket.sendall(encode(*command))
-            except OSError:
-                self._lose(client)
+            client.hops = 0
+            self._send(client, *self._choose())
 
-    def _dial(self, client, now):
-        """Connects to any daemon. Short: a daemon that does not accept is left for another one."""
+    def _send(self, client, command, request):
+        client.command, client.request = command, request
+        client.sent_at = time.monotonic_ns()
+        self._waiting.add(client)
+        try:
+            client.socket.sendall(encode(*command))
+        except OSError:
+            self._lose(client)
+
+    def _dial(self, client, now, node=0):
+        """Connects to this daemon, or to any. Short: a daemon that does not accept is left for another one."""
         if not self._targets:
             return False
         answering = [each for each in self._targets if self._avoided.get(each, 0) < now]
-        node = self._random.choice(sorted(answering or self._targets))
+        node = node or self._random.choice(sorted(answering or self._targets))
+        address = redirects.cluster_address(self._targets[node]) if client.is_routed else self._targets[node]
         try:
-            client.socket = socket.create_connection(self._targets[node], 0.2)
+            client.socket = socket.create_connection(address, 0.2)
             self._selector.register(client.socket, selectors.EVENT_READ, client)
             client.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             client.node, client.parser = node, Parser()
@@ -185,6 +198,10 @@ class Load:
         end = time.monotonic_ns()
         request, client.request = client.request, None
         self._waiting.discard(client)
+        if redirects.is_moved(reply):
+            self._obey(client, request, reply, end)
+            return
+        self._redirects[redirects.SERVED] += client.is_routed and not isinstance(reply, ReplyError)
         self._latencies.append(end - client.sent_at)
         replies = reply if isinstance(reply, list) else [reply] * len(request)
         for (key, kind, value, ttl), each in zip(request, replies):
@@ -197,6 +214,23 @@ class Load:
             self._record(client, end, key, kind, value, outcome, ttl)
         if client.moved_on or (isinstance(reply, ReplyError) and reply.word == "LOADING"):
             self._close(client)
+
+    def _obey(self, client, request, moved, now):
+        again, new_texts = [], {}
+        for key, kind, value, ttl in request:
+            if kind == WRITE:
+                self._record(client, now, key, kind, value, REFUSED, ttl)
+            again.append((key, kind, value and self._value(), ttl))
+            if value:
+                new_texts[history.text_of(value)] = history.text_of(again[-1][2])
+        self._close(client)
+        client.hops += 1
+        self._redirects[redirects.LOOPS if client.hops > redirects.HOPS_MAX else redirects.MOVED] += 1
+        node = redirects.named_daemon(moved, self._targets)
+        if not node:
+            client.dial_at = now + REDIAL_AFTER
+        elif client.hops <= redirects.HOPS_MAX and not client.moved_on and self._dial(client, now, node):
+            self._send(client, [new_texts.get(word, word) for word in client.command], again)
 
     def _record(self, client, end, key, kind, value, outcome, ttl):
         self._done.append((client.sent_at, end, key, kind, value, outcome, client.node, ttl, client.strong))
@@ -223,12 +257,12 @@ class Load:
             elif silent > PATIENCE and not client.moved_on:
                 client.moved_on = True
                 self._avoided[client.node] = now + AVOID_TIME
-                self._clients[self._clients.index(client)] = Client()
+                self._clients[self._clients.index(client)] = Client(client.is_routed)
 
 
-def run(number, clients, keys, seed, levels, pipe, path):
+def run(number, clients, keys, seed, levels, routes, pipe, path):
     """The body of a load process. It ends early when the run is gone."""
     try:
-        Load(number, clients, keys, seed, levels, pipe).run(path)
+        Load(number, clients, keys, seed, levels, routes, pipe).run(path)
     except (EOFError, BrokenPipeError):
         pass

@@ -11,6 +11,7 @@ from .late_link import LateLink
 
 Ports = namedtuple("Ports", "client peer http")
 
+CLUSTER_PORT_OFFSET = 300  # above a daemon's client port
 _FIRST_PORTS = Ports(7001, 7101, 7201)
 
 

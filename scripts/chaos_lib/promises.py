@@ -2,7 +2,7 @@
 
 from collections import namedtuple
 
-from . import checker, workloads, zone_faults
+from . import checker, redirects, workloads, zone_faults
 from .history import READ, key_name
 
 SECOND = 1_000_000_000
@@ -40,6 +40,9 @@ def judge(run, operations):
     for each in checker.check(operations, unknown_time=25 * SECOND + longest):
         problems.append((each.kind, _words(each, began)))
     promises = PROMISES | (zone_faults.PROMISES if zone_faults.is_judged(run) else {})
+    if run.cluster.has_cluster_ports:
+        promises |= redirects.PROMISES
+        problems += redirects.problems(run.redirects)
     return [Verdict(text, [words for kind, words in problems if kind == promise]) for promise, text in promises.items()]
 
 

@@ -9,6 +9,7 @@ import itertools
 import multiprocessing
 import random
 import time
+from collections import Counter
 
 from . import faults, helper, history, load, network_faults, process_faults
 from .final_reads import read_all, stale_copies
@@ -59,6 +60,7 @@ class Run:
         self.workloads = None
         self.workload_figures = {}
         self.workload_failures = []
+        self.redirects = Counter()  # what the clients at the cluster ports have met, in the words of redirects.py
         self.began = 0.0       # monotonic; `ended` and all other times count from here
         self.ended = 0.0       # of the load
         self._folder = folder
@@ -107,7 +109,8 @@ class Run:
         self.ended = self.now()
         operations = self._end_load()
         starts = [each for daemon in self.cluster.daemons.values() for each in daemon.starts]
-        violations, self.workload_figures, self.workload_failures = self.workloads.finish(starts)
+        violations, self.workload_figures, self.workload_failures, redirects = self.workloads.finish(starts)
+        self.redirects += redirects
         self.problems += violations
         self.observer.stop()
         self.stale_copies = stale_copies(self.cluster, self.options.keys)
@@ -197,10 +200,11 @@ class Run:
             share = clients // processes + (number <= clients % processes)
             path = self._folder / f"history-{number}"
             process = helper.start(load.run, number, share, self.options.keys, self.options.seed, self.options.levels,
-                                   theirs, path)
+                                   self.cluster.has_cluster_ports, theirs, path)
             self._loaders.append((process, ours, path))
         keeps_disks = {name for name, *_ in (*process_faults.TABLE, *network_faults.TABLE)}
-        self.workloads = Workloads(self.options.seed, self.began, self._folder, not keeps_disks.issuperset(self.options.faults))
+        self.workloads = Workloads(self.options.seed, self.began, self._folder, not keeps_disks.issuperset(self.options.faults),
+                                   self.cluster.has_cluster_ports)
         self._tell_targets()
 
     def _tell_targets(self):
@@ -226,7 +230,8 @@ class Run:
         return operations
 
     def _take(self, report):
-        latencies, errors, stalls = report
+        latencies, errors, stalls, redirects = report
+        self.redirects += redirects
         self._answered += latencies
         self.stalls += stalls
         for word, count in errors.items():

@@ -37,7 +37,9 @@ class Entry(NamedTuple):
 
 
 def _links(chain: int) -> list[str]:
-    return [f"chain:{chain}:{link}" for link in range(LINKS)]
+    # With a hash tag the links have one master, so a cluster port runs or redirects the whole pipeline.
+    name = f"{{chain:{chain}}}" if chain % 2 else f"chain:{chain}"
+    return [f"{name}:{link}" for link in range(LINKS)]
 
 
 class SeveralKeys(Workload):

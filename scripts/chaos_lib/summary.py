@@ -12,6 +12,7 @@ def of(run, verdicts, operations, command):
         "broken": {each.promise: each.problems for each in verdicts if each.problems},
         "operations": len(operations),
         "workloads": run.workload_figures,
+        "cluster_ports": dict(run.redirects),
         "faults": outages.by_fault(),
         "kills": sum(each.kills for each in run.cluster.daemons.values()),
         "unavailable": {"seconds": round(seconds, 2), "since": round(since, 2),
@@ -30,6 +31,8 @@ def notes(summary):
            + (", ".join(outage["during"]) or "no fault was at work"))
     for name, counts in summary["workloads"].items():
         yield f"{name}: " + (", ".join(f"{count} {what}" for what, count in counts.items()) or "nothing")
+    if counts := summary["cluster_ports"]:
+        yield "at the cluster ports: " + ", ".join(f"{count} {what}" for what, count in counts.items())
     if summary["kills"]:
         yield f"daemons were killed {summary['kills']} times"
     if times := summary.get("healed_after_s"):

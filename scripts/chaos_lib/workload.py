@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from typing import Any, NamedTuple
 
+from . import redirects
 from .history import OK, REFUSED, UNKNOWN
 from .resp import Connection, ReplyError
 
@@ -43,12 +44,15 @@ class Violation(NamedTuple):
 
 
 class Session:
-    """The connection of one client, to any daemon. `targets` may be replaced by another thread."""
+    """The connection of one client, to any daemon. `targets` may be replaced by another thread. A session that
+    `is_routed` uses the cluster ports, and obeys MOVED."""
 
-    def __init__(self, began: int, draw: random.Random) -> None:
+    def __init__(self, began: int, draw: random.Random, is_routed: bool = False) -> None:
         self.targets: Targets = {}
         self.draw = draw
         self.failures: list[Call] = []
+        self.redirects: Counter[str] = Counter()
+        self._is_routed = is_routed
         self._began = began
         self._closer = ExitStack()
         self._connection: Connection | None = None
@@ -64,23 +68,34 @@ class Session:
             self.close()
         if not same_connection and self._connection is None:
             self._dial()
-        start = self._now()
-        if self._connection is None:
-            return Call(start, start, 0, REFUSED, "no connection")
-        self._calls += 1
-        try:
-            replies = self._connection.pipeline(commands)
-        except TimeoutError:
-            self._avoided[self._node] = time.monotonic() + AVOID_SECONDS
-            return self._fail(start, UNKNOWN, "silent")
-        except OSError:
-            return self._fail(start, UNKNOWN, "closed")
+        for _ in range(redirects.HOPS_MAX + 1):
+            start = self._now()
+            if self._connection is None:
+                return Call(start, start, 0, REFUSED, "no connection")
+            self._calls += 1
+            try:
+                replies = self._connection.pipeline(commands)
+            except TimeoutError:
+                self._avoided[self._node] = time.monotonic() + AVOID_SECONDS
+                return self._fail(start, UNKNOWN, "silent")
+            except OSError:
+                return self._fail(start, UNKNOWN, "closed")
+            if not redirects.has_only_moved(commands, replies):
+                break
+            # Like ioredis, it sends a transaction again without its WATCH, so a daemon must never ask for that.
+            self.redirects[redirects.MOVED] += 1
+            self.close()
+            self._connect(redirects.named_daemon(replies[-1], self.targets))
+        else:
+            self.redirects[redirects.LOOPS] += 1
+            return self._fail(start, REFUSED, str(replies[-1]))
         last = replies[-1]
         if isinstance(last, ReplyError) and not str(last).startswith(answers):
             return self._fail(start, REFUSED if last.word in NOTHING_HAPPENED else UNKNOWN, str(last))
         for each in [*replies, *(last if isinstance(last, list) else [])]:
             if isinstance(each, ReplyError) and not str(each).startswith(answers):
                 return self._fail(start, UNKNOWN, str(each))
+        self.redirects[redirects.SERVED] += self._is_routed
         return Call(start, self._now(), self._node, OK, replies if all_replies else last)
 
     def close(self) -> None:
@@ -98,9 +113,16 @@ class Session:
         if not targets:
             return
         answering = [each for each in targets if self._avoided.get(each, 0) < time.monotonic()]
-        self._node, self._calls = self.draw.choice(sorted(answering or targets)), 0
+        self._connect(self.draw.choice(sorted(answering or targets)))
+
+    def _connect(self, node: int) -> None:
+        self._node, self._calls = node, 0
+        if (address := self.targets.get(node)) is None:
+            return
+        if self._is_routed:
+            address = redirects.cluster_address(address)
         try:
-            self._connection = self._closer.enter_context(Connection(targets[self._node], PATIENCE_SECONDS))
+            self._connection = self._closer.enter_context(Connection(address, PATIENCE_SECONDS))
         except OSError:
             self._avoided[self._node] = time.monotonic() + 1
 

@@ -32,12 +32,15 @@ class Result(NamedTuple):
     violations: list[Violation]
     figures: dict[str, dict[str, int]]  # by workload: how often each thing was done, and each error was met
     failures: list[Call]
+    redirects: Counter[str]
 
 
 class Workloads:
-    """The run's side of the process. Its clients begin when they are told of daemons."""
+    """The run's side of the process. Its clients begin when they are told of daemons. With `routes`, every second client of each
+    workload uses the cluster ports."""
 
-    def __init__(self, seed: int, began: float, folder: Path, may_lose_disks: bool) -> None:
+    def __init__(self, seed: int, began: float, folder: Path, may_lose_disks: bool, routes: bool) -> None:
+        self._routes = routes
         self._may_lose_disks = may_lose_disks
         self._pipe, theirs = multiprocessing.Pipe()
         self._process = helper.start(self._serve, theirs, seed, int(began * 1e9), folder)
@@ -56,7 +59,7 @@ class Workloads:
             self._pipe.send(restarts)
             result: Result = self._pipe.recv()
         except (EOFError, OSError):
-            result = Result([Violation(IDLE, "their process has failed")], {}, [])
+            result = Result([Violation(IDLE, "their process has failed")], {}, [], Counter())
         self._process.join()
         return result
 
@@ -67,7 +70,8 @@ class Workloads:
         workloads: list[Workload] = [script_lock.ScriptLock(), limiter.Limiter(), transfers.Transfers(), medley.Medley(),
                                      several_keys.SeveralKeys(), large_collections.LargeCollections(),
                                      carts.Carts(self._may_lose_disks), job_queue.JobQueue()]
-        sessions = {each: [Session(began, random.Random(f"{seed} {each.NAME} {client}")) for client in range(each.CLIENTS)]
+        sessions = {each: [Session(began, random.Random(f"{seed} {each.NAME} {client}"), self._routes and client % 2 == 1)
+                           for client in range(each.CLIENTS)]
                     for each in workloads}
         clients = [(workload, session) for workload, mine in sessions.items() for session in mine]
         with ThreadPoolExecutor(len(clients)) as pool:
@@ -85,7 +89,7 @@ class Workloads:
                 workload.stopping.set()
         for each in running:
             each.result()
-        result = Result([], {}, [])
+        result = Result([], {}, [], sum((session.redirects for _, session in clients), Counter[str]()))
         for workload, mine in sessions.items():
             # Taken first: the last audits are no work done under faults.
             successes, failures = workload.successes(), [call for session in mine for call in session.failures]
