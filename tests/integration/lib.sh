@@ -15,7 +15,7 @@ checks=0 failures=0 failed_checks=()
 free_base_port() {
   local try port offset last=$((${daemons_max:-4} - 1))
   for ((try = 0; try < 50; try++)); do
-    port=$((19000 + ${TORC_LANE:-0} * 1000 + RANDOM % 70 * 10))
+    port=$((19000 + ${TORC_LANE:-0} * 1000 + RANDOM % (70 - last / 10) * 10))
     for offset in $(seq 0 "$last") $(seq 100 $((100 + last))) $(seq 200 $((200 + last))) $(seq 300 $((300 + last))); do
       # A connection that succeeds means that somebody listens there.
       if (: <"/dev/tcp/127.0.0.1/$((port + offset))") 2>/dev/null; then continue 2; fi
