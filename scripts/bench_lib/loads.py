@@ -61,4 +61,5 @@ def load_bench(words: str, depth: int, requests: int, server: Server, login: Seq
     """Of tests/bench/load_bench.cc. With 16 in flight it sends four times as many requests."""
     output = run(built("load_bench"), with_commas(server.ports), words + ",waitaof" * bool(server.sync), CONNECTIONS, depth,
                  requests * (4 if depth > 1 else 1), *login)
-    return dict(zip([RATE, "p50 ms", "p99 ms"], map(float, output.split()), strict=True))
+    rate, p50, p99, _ = map(float, output.split())
+    return {RATE: rate, "p50 ms": p50, "p99 ms": p99}

@@ -48,9 +48,10 @@ def start_servers(result: Result, everyone: set[Server], base_port: int) -> None
             server.stop()
     new = [server for server in result.row.servers if not server.port]
     for server in new:
-        taken = {each.port for each in everyone}
+        taken = {each.port + index for each in everyone if each.port for index in range(each.size)}
         with result.attempt(server):
-            server.start(next(port for port in range(base_port, base_port + 100, PORTS_APART) if port not in taken))
+            server.start(next(port for port in range(base_port, base_port + 100, PORTS_APART)
+                              if taken.isdisjoint(range(port, port + server.size))))
     for server in new:
         if server.name not in result.failures:
             with result.attempt(server):

@@ -21,7 +21,7 @@ from chaos_lib.sandbox import DIES_WITH_PARENT
 from .programs import PATIENCE_SECONDS, ROOT, Failure, build, built, installed, wait_until
 
 HOST = "127.0.0.1"
-PORTS_APART = 10  # between two servers, and so the most processes of one
+PORTS_APART = 10  # the first port of a server is a multiple of it above the base port
 START_SECONDS = 120
 
 
@@ -38,9 +38,10 @@ def reply_at(connection: Connection) -> object:
 
 
 class Server(abc.ABC):
-    """Its processes listen for clients from `port` on, and may use the ports 100 and 200 above these."""
+    """Its processes listen for clients from `port` on, and may use the ports that are `port_offsets` above these."""
 
     size = 1  # processes
+    port_offsets: tuple[int, ...] = (0, 100, 200)
     sync = ""  # the command that waits until a write is as durable as in torc
 
     def __init__(self, name: str, flags: Sequence[object] = ()) -> None:
@@ -79,7 +80,7 @@ class Server(abc.ABC):
 
     def start(self, port: int) -> None:
         # A benchmark overwrites and deletes keys, so it must never reach a server that was there before.
-        for each in (port + offset + index for offset in (0, 100, 200) for index in range(self.size)):
+        for each in (port + offset + index for offset in self.port_offsets for index in range(self.size)):
             try:
                 socket.create_server((HOST, each)).close()
             except (OSError, OverflowError) as error:
@@ -139,15 +140,18 @@ class Server(abc.ABC):
 
 
 class Torc(Server):
-    def __init__(self, name: str = "torc", flags: Sequence[object] = (), size: int = 3, torcd: Path | None = None) -> None:
+    def __init__(self, name: str = "torc", flags: Sequence[object] = (), size: int = 3, torcd: Path | None = None,
+                 policy: str = "") -> None:
         super().__init__(name, flags)
         self.size = size
+        self._policy = policy
         self._torcd = torcd
         self.cluster: Any = None
 
     def launch(self) -> None:
         programs = (self._torcd or built("torcd")).parent
-        self.cluster = Cluster(Setup(self.folder, Loopback(self.port), programs, self.flags, self.preloads(), False))
+        self.cluster = Cluster(Setup(self.folder, Loopback(self.port), programs, self.flags, self.preloads(), False,
+                                     policy=self._policy))
         self.cluster.create(self.size, [])
         for daemon in self.daemons:
             daemon.slow_disk(self.sync_ms)
@@ -189,6 +193,9 @@ class Torc(Server):
 class Valkey(Server):
     """No log is rewritten, since that would take the cores in the turns of other servers."""
 
+    DURABLE = ("--appendonly", "yes", "--appendfsync", "always", "--auto-aof-rewrite-percentage", 0,
+               "--repl-diskless-sync-delay", 0, "--client-output-buffer-limit", "replica 0 0 0")
+
     def __init__(self, replicas: int = 2, flags: Sequence[object] = ()) -> None:
         super().__init__("Valkey" if replicas else "one Valkey", flags)
         self.size = 1 + replicas
@@ -196,9 +203,7 @@ class Valkey(Server):
 
     def launch(self) -> None:
         for index in range(self.size):
-            self.spawn_valkey(index, "--appendonly", "yes", "--appendfsync", "always", "--auto-aof-rewrite-percentage", 0,
-                              "--repl-diskless-sync-delay", 0, "--client-output-buffer-limit", "replica 0 0 0",
-                              *(["--replicaof", HOST, self.port] if index else []))
+            self.spawn_valkey(index, *self.DURABLE, *(["--replicaof", HOST, self.port] if index else []))
 
     def spawn_valkey(self, index: int, *flags: object) -> None:
         (self.folder / str(index)).mkdir()
