@@ -45,13 +45,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} does not answer"
-          action: "See `systemctl status torcd` and `journalctl -u torcd` on that machine."
+          action: "See `systemctl status 'torcd*'` and `journalctl -u 'torcd*'` on that machine."
       - alert: TorcDaemonRestarts
         expr: changes(process_start_time_seconds{job="torc"}[15m]) > 3
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has started {{ $value }} times in a quarter of an hour"
-          action: "systemd starts it again without a limit. See why it ends: `journalctl -u torcd` on that machine."
+          action: "systemd starts it again without a limit. See why it ends: `journalctl -u 'torcd*'` on that machine."
       - alert: TorcMemberDead
         expr: min by (member) (torc_member_up) == 0
         for: 1m

@@ -539,7 +539,7 @@ void Node::Impl::follow_up() {
   const Sentinel::Fitness fit = fitness();
   sentinel_.follow_up(fit);
   if (slots_.follow_up(fit.serves, sentinel_.trusts_view()) && tracker_)
-    tracker_->on_own_slots_changed();
+    tracker_->on_redirects_begun();
   time_desk_.follow_up();
   const NodeMetrics& counted = runtime_.metrics;
   drain_.advance(runtime_.now.at,

@@ -87,6 +87,8 @@ TEST_CASE("grouped: keys with one hash tag share their owners, in every database
   CHECK(partition_of("{foo}:a") == partition_of("foo"));
   CHECK(partition_of(storage::stored_key(7, "b:{foo}")) == partition_of("foo"));
   CHECK(partition_of(storage::stored_key(7, "foo")) == partition_of("foo"));
+  const auto ring = story.call(0, node::RingRequest{.shows_seed = true});
+  CHECK(std::get<node::TextReply>(*ring).text.contains(R"("hash":"redis-slot","owners")"));
 }
 
 TEST_CASE("cluster port: a slot's master is its first owner, and the next one while that is down") {
@@ -202,12 +204,10 @@ TEST_CASE("cluster port: a client that listens at all masters hears of each writ
   constexpr uint32_t kTracker = 2;
   SlotStory story(4);
   std::map<uint32_t, std::multiset<std::string>> heard_keys;
-  size_t invalidations_of_all = 0;
   story.on_message = [&](size_t, uint32_t connection, const node::MessageReply& message) {
     const pb::Publication& news = *message.publication;
     if (news.has_key()) heard_keys[connection].insert(news.key());
     heard_keys[connection].insert_range(news.invalidation().keys());
-    invalidations_of_all += news.has_invalidation() && news.invalidation().keys().empty() ? 1 : 0;
   };
   story.call(0, node::NotificationsRequest{node::parse_event_classes("E$").value()});
   story.run_for(seconds(1));
@@ -231,12 +231,46 @@ TEST_CASE("cluster port: a client that listens at all masters hears of each writ
                                   .words = {"__keyevent@0__:set"},
                                   .is_cluster_port = true};
   CHECK(std::get<node::TextReply>(*story.call(0, count)).text.ends_with(":1\r\n"));
+}
 
-  // A daemon that drains gives up its slots before any owner has fallen silent.
-  invalidations_of_all = 0;
-  story.node(3).drain();
+TEST_CASE("cluster port: a cache hears of a key for as long as its daemon serves that key") {
+  SlotStory story(4);
+  const std::vector<size_t> owners = story.owners("k");
+  const size_t stand_in = owners[1];
+  story.node(owners[0]).stop();
+  story.run_for(seconds(5));
+  std::vector<std::string> heard_keys;
+  story.on_message = [&](size_t, uint32_t, const node::MessageReply& message) {
+    const auto& keys = message.publication->invalidation().keys();
+    heard_keys.push_back(keys.empty() ? "all" : keys[0]);
+  };
+  story.call(stand_in,
+             node::TrackRequest{
+                 .verb = node::TrackRequest::Verb::kOn, .prefixes = {""}, .is_cluster_port = true},
+             1);
+  story.start(owners[0]);
+  REQUIRE(story.run_until([&] { return story.master(stand_in, "k") == owners[0]; }, seconds(20)));
+  story.run_for(seconds(2));
+  heard_keys.clear();
+  REQUIRE(story.set(stand_in, "k", "new") == "OK");
   story.run_for(milliseconds(500));
-  CHECK(invalidations_of_all >= 2);
+  CHECK(heard_keys == std::vector<std::string>{"k"});
+  story.run_for(seconds(1));
+  CHECK(heard_keys == std::vector<std::string>{"k", "all"});
+}
+
+TEST_CASE("cluster port: a flush that is sent to all masters at once succeeds at each") {
+  SlotStory story(24);
+  story.network().config().latency_max = milliseconds(5);
+  story.write_keys(20);
+  std::vector<std::string> answers;
+  for (size_t i = 0; i < story.size(); ++i) {
+    story.submit(i, node::FlushRequest{},
+                 [&](const node::Reply* reply) { answers.push_back(heard(*reply)); });
+  }
+  REQUIRE(story.run_until([&] { return answers.size() == story.size(); }, seconds(30)));
+  CHECK(std::ranges::count(answers, "OK") == 24);
+  CHECK(story.read(0, "k1") == "(nothing)");
 }
 
 TEST_CASE("cluster port: a daemon does not serve it in a cluster of another policy") {

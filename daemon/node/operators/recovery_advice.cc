@@ -63,10 +63,12 @@ std::string recovery_advice(const ClusterView& view, const std::set<NodeId>& dow
   }
 
   const std::string first = shell_word(staying.front());
+  // torc-setup names the daemons of a machine MACHINE@1, MACHINE@2 and so on.
+  const std::string machine = shell_word(staying.front().substr(0, staying.front().find('@')));
   std::string advice =
       start(staying) + (staying.size() == 1 ? "replace it" : "replace each") +
       ": start a new daemon with the members' cluster key, its own addresses and `--name " + first +
-      " --replace --join " + shell_word(peer) + "`, as `torc-setup --replace " + first +
+      " --replace --join " + shell_word(peer) + "`, as `torc-setup --replace " + machine +
       " ADDRESS` sets it up";
   if (can_remove(view, staying)) advice += "; or do without: `" + remove_command(staying) + "`";
   if (has_newcomer) advice += "; or end the move: `torc abort`";

@@ -64,8 +64,8 @@ std::string RingJson::text(bool shows_seed) {
       {"moving", view.unsettled_count()},  // partitions that have yet to get these owners
       {"table_digest", table_digest_},        {"members", std::move(members)},
   };
-  head["hash"] = "xxh3-64";
-  if (shows_seed) head["hash_seed"] = hex(body.parameters().hash_seed());
+  head["hash"] = view.follows_slots() ? "redis-slot" : "xxh3-64";
+  if (shows_seed && !view.follows_slots()) head["hash_seed"] = hex(body.parameters().hash_seed());
   std::string text = head.dump(-1, ' ', false, ordered_json::error_handler_t::replace);
   text.pop_back();
   text.reserve(text.size() + owners_.size() + 16);

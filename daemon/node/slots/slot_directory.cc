@@ -68,21 +68,20 @@ bool SlotDirectory::renew(bool serves, bool trusts_view) {
   table->is_trusted = trusts_view;
   table->partitions.resize(view.partitions());
   tenures_.resize(view.partitions());
-  bool has_own_changed = false;
+  bool begins_to_redirect = false;
   Instant next_change = kNever;
   for (uint32_t partition = 0; partition < view.partitions(); ++partition) {
     const auto [master, place] = *choose_master(view.owners(partition), places);
     Tenure& tenure = tenures_[partition];
-    if (tenure.master != master) {
-      has_own_changed |= tenure.master == cluster_.self || master == cluster_.self;
-      tenure = {master, now};
-    }
+    if (tenure.master != master) tenure = {master, now};
     const Instant stands_at = tenure.since + kRedirectDelay;
     if (stands_at > now) next_change = std::min(next_change, stands_at);
     // Only an owner is named. That one redirects only to an earlier owner, so there is no loop.
     const bool is_other_owner = master != cluster_.self && contains(view.owners(partition), master);
-    table->partitions[partition] = {
-        .master = place, .redirects = serves && trusts_view && is_other_owner && stands_at <= now};
+    const bool redirects = serves && trusts_view && is_other_owner && stands_at <= now;
+    table->partitions[partition] = {place, redirects};
+    // A master has stood for some time, so there is an earlier table.
+    begins_to_redirect |= redirects && !cluster_.masters->partitions[partition].redirects;
   }
 
   runtime_.deadlines.cancel(std::exchange(timer_, 0));
@@ -91,7 +90,7 @@ bool SlotDirectory::renew(bool serves, bool trusts_view) {
     cluster_.masters = std::move(table);
     runtime_.env.set_slot_masters(cluster_.masters);
   }
-  return has_own_changed;
+  return begins_to_redirect;
 }
 
 }  // namespace torc::node

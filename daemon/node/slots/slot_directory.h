@@ -23,7 +23,7 @@ class SlotDirectory final : public Part {
   // The view has changed, or what gossip knows of a member.
   void on_members_changed() { has_news_ = true; }
   // To be called after every input, when gossip knows whether this daemon is ready. Returns whether
-  // the partitions of which this daemon is the master have changed.
+  // it has begun to redirect the clients of some partition.
   bool follow_up(bool serves, bool trusts_view) {
     if (runtime_.config.cluster_port == 0 || cluster_.view == nullptr) return false;
     return (has_news_ || serves != serves_ || trusts_view != trusts_view_) &&

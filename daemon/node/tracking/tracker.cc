@@ -222,7 +222,7 @@ void Tracker::on_view_changed() {
   if (std::exchange(layout_and_flush_, state) != state) invalidate_all();
 }
 
-void Tracker::on_own_slots_changed() {
+void Tracker::on_redirects_begun() {
   for (const auto& [connection, client] : clients_) {
     if (client.options.is_cluster_port && !client.options.prefixes.empty())
       send(connection, client, {});
@@ -268,7 +268,10 @@ void Tracker::broadcast(std::string_view key, uint32_t author) {
   visit_listeners(key, [&](uint32_t connection) {
     Client& client = clients_.at(connection);
     if (connection == author && client.options.is_noloop) return;
-    if (client.options.is_cluster_port && !cluster_.is_master_of(key)) return;
+    if (client.options.is_cluster_port && cluster_.masters != nullptr &&
+        cluster_.masters->partitions[cluster_.view->partition_of(key)].redirects) {
+      return;
+    }
     if (client.unsent.keys().empty()) unsent_.push_back(connection);
     client.unsent.add_keys(std::string(storage::plain_name(key)));
     client.unsent_bytes += sizeof(std::string) + key.size();

@@ -42,8 +42,9 @@ class Tracker final : public Part {
   // This owner has answered reads.
   void on_records(NodeId owner);
   void on_view_changed();
-  // A client of the cluster port may not listen yet at the new master of a key that it has cached.
-  void on_own_slots_changed();
+  // At the cluster port, mode BCAST covers the keys that this daemon serves without MOVED. A client
+  // may have cached one that is no longer covered, and may not listen at its master yet.
+  void on_redirects_begun();
   void on_deadline(uint64_t cookie) override;
 
   size_t clients() const { return clients_.size(); }

@@ -130,7 +130,8 @@ void write_cluster_id(const SlotMasters& table, ReplyWriter& writer) {
 
 std::optional<uint16_t> first_slot_of(const Command& command, const Arguments& arguments) {
   // Most commands have their first key in a fixed place, which saves listing all.
-  if (command.keys.first != 0) return placement::compat::redis_slot(arguments[command.keys.first]);
+  if (const size_t first = command.keys.first; first != 0 && first < arguments.size())
+    return placement::compat::redis_slot(arguments[first]);
   if (!command.has_keys()) return std::nullopt;
   const std::vector<size_t> keys = command.keys_in(arguments);
   if (keys.empty()) return std::nullopt;

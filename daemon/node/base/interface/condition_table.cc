@@ -54,7 +54,8 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .rises = "a member has restarted, or come back from a suspicion, three times without a run of "
               "30 s in between",
      .impairs = "redundancy",
-     .advice = "on {names}: `journalctl -u torcd -e`; look for stalls, swapping and lost packets"},
+     .advice =
+         "on {names}: `journalctl -u 'torcd*' -e`; look for stalls, swapping and lost packets"},
     {.condition = Condition::kMemberStalling,
      .id = "member_stalling",
      .severity = Severity::kWarning,

@@ -71,6 +71,14 @@ TEST_CASE("cluster port: MOVED answers a command whose first key has another mas
   CHECK(talk.say("GET a\r\n") == "$1\r\n3\r\n");
 }
 
+TEST_CASE("cluster port: a command may end before the place of its first key") {
+  for (const char* words : {"XINFO HELP", "XGROUP HELP", "OBJECT HELP", "MEMORY STATS"}) {
+    ClusterTalk talk;
+    talk.say("SET {b}-with-a-name-that-is-longer-than-the-next-command 1\r\n");
+    CHECK(talk.say(std::string(words) + "\r\n") == Talk().say(std::string(words) + "\r\n"));
+  }
+}
+
 TEST_CASE("cluster port: of a transaction only EXEC is redirected, and none after WATCH") {
   ClusterTalk talk;
   CHECK(talk.say("MULTI\r\nPING\r\nSET a 1\r\nSET b 1\r\nEXEC\r\n") ==
