@@ -8,11 +8,15 @@ namespace torc::rdb {
 
 Code code_in(uint8_t first, unsigned version) {
   constexpr unsigned kFirstVersionWithTemplates = 15;
+  constexpr unsigned kFirstVersionWithBitmaps = 16;
   if (first <= std::to_underlying(Code::kStreamWithActivity)) return static_cast<Code>(first);
   if (version >= kFirstValkeyVersion) return static_cast<Code>(kOfValkey | first);
   // Forks that write an older version have taken these numbers for types of their own.
   if (first > std::to_underlying(Code::kArray) && version < kFirstVersionWithTemplates)
     return static_cast<Code>(kOfOtherFork | first);
+  // The rate limiter, which only some builds of Redis have, has given its number to bitmaps.
+  if (first == std::to_underlying(Code::kBitmap) && version < kFirstVersionWithBitmaps)
+    return Code::kRateLimiter;
   return static_cast<Code>(first);
 }
 

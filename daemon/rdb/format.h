@@ -17,7 +17,8 @@ using storage::ValueType;
 constexpr uint16_t kOfValkey = 0x100;
 constexpr uint16_t kOfOtherFork = 0x200;
 
-// The kinds of values that Redis 6 and later write. The lower byte is the first one of the value.
+// The kinds of values that Redis 6 and later write. The lower byte is the first one of the value,
+// in the latest version that has the code.
 enum class Code : uint16_t {
   kString = 0,
   kList = 1,

@@ -226,7 +226,7 @@ bool is_known(Code code) {
 std::string read_value(Input& input, Code code, const ElementVisitor& on_element,
                        storage::StreamVisitor& stream, const HashTemplates& templates) {
   const std::optional<ValueType> type = type_of(code);
-  if (!type) return "torc does not have the type " + skip_value(input, code);
+  if (!type) return "torc cannot store the type " + skip_value(input, code);
   if (type == ValueType::kStream) return read_stream(input, code, stream);
   if (type == ValueType::kSet) return read_set(input, code, on_element);
   if (code == Code::kBitmap) return read_bitmap(input, on_element);

@@ -61,8 +61,16 @@ Outcome check_for_follow(Keyspace& source, Keyspace& target, bool deletes) {
   });
 }
 
+ImportTally tally_for(const CopyOptions& options) {
+  using enum ImportTally::Skips;
+  if (options.is_dry_run) return ImportTally(kAll, "cannot take");
+  if (options.skips_refused) return ImportTally(kAll);
+  // A follower that went on would fail only at its end, when the programs have been stopped for it.
+  return ImportTally(options.follows ? kNone : kUnsupported);
+}
+
 Outcome copy_or_follow(Client& client, const CopyOptions& options) {
-  ImportTally tally(options.is_dry_run ? "cannot take" : options.skips_refused ? "skipped" : "");
+  ImportTally tally = tally_for(options);
   using enum KeyWriter::Mode;
   const bool mirrors = options.follows && options.skips_refused;
   KeyWriter writer(client, tally.report(),
@@ -81,7 +89,8 @@ Outcome copy_or_follow(Client& client, const CopyOptions& options) {
   }
   if (tally.skipped() == 0) return done;
   if (!options.is_dry_run) print_notice("skipped " + counted(tally.skipped(), "key"));
-  if (!done || !options.is_dry_run) return done;
+  if (!done) return done;
+  if (!options.is_dry_run) return tally.check_complete();
   return std::unexpected("the target cannot take " + counted(tally.skipped(), "key"));
 }
 

@@ -1,5 +1,6 @@
 #include "daemon/ctl/transfer/import_tally.h"
 
+#include "daemon/ctl/counted.h"
 #include "daemon/ctl/transfer/progress.h"
 
 namespace torc::ctl {
@@ -22,11 +23,17 @@ Outcome ImportTally::count(const KeyPiece& last, const std::string& error) {
   if (!is_refusal(last, error)) {
     return std::unexpected(words + "; the import can be started again");
   }
-  if (skip_label_.empty())
+  if (skips_ == Skips::kNone || (skips_ == Skips::kUnsupported && !last.is_unsupported()))
     return std::unexpected(words + "; --skip-refused goes on after such keys");
   print_notice(skip_label_ + " " + words);
   ++skipped_;
   return {};
+}
+
+Outcome ImportTally::check_complete() const {
+  if (skips_ == Skips::kAll || skipped_ == 0) return {};
+  return std::unexpected("the import is not complete: torc cannot store " +
+                         counted(skipped_, "key") + "; --skip-refused accepts that");
 }
 
 std::string ImportTally::stored_text() const {

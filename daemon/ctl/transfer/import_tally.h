@@ -3,7 +3,9 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
+#include <utility>
 
 #include "daemon/ctl/transfer/key_piece.h"
 #include "daemon/ctl/transfer/key_writer.h"
@@ -12,8 +14,16 @@ namespace torc::ctl {
 
 class ImportTally {
  public:
-  // `skip_label` begins the line on standard error for a refused key. Empty: a refusal is an error.
-  explicit ImportTally(std::string skip_label) : skip_label_(std::move(skip_label)) {}
+  // The refused keys after which the import goes on.
+  enum class Skips : uint8_t {
+    kNone,
+    kUnsupported,  // what torc lacks, such as a type; the import then fails at its end
+    kAll,
+  };
+
+  // `skip_label` begins the line on standard error for such a key.
+  explicit ImportTally(Skips skips, std::string skip_label = "skipped")
+      : skips_(skips), skip_label_(std::move(skip_label)) {}
 
   // The tally must outlive it.
   KeyWriter::Report report() {
@@ -24,10 +34,13 @@ class ImportTally {
   size_t skipped() const { return skipped_; }
   // "3 keys and 1 script"
   std::string stored_text() const;
+  // Fails if keys were skipped without the user's consent, so no script takes a part for the whole.
+  Outcome check_complete() const;
 
  private:
   Outcome count(const KeyPiece& last, const std::string& error);
 
+  const Skips skips_;
   const std::string skip_label_;
   size_t keys_ = 0;
   CodeCount code_;

@@ -83,6 +83,8 @@ struct KeyPiece {
     return is_in_parts || type == "stream" || collection_type_named(type) != nullptr;
   }
   bool is_code() const { return type == "script" || type == "library"; }
+  // The key is sound, but torc lacks its type or a part of its state. All readers say that alike.
+  bool is_unsupported() const { return flaw.starts_with("torc cannot store "); }
   size_t bytes() const;
   std::string staging_key() const { return staging_key_of(key); }
   // The commands, with `name` in the place of the key. REQUIRES: is_compound().

@@ -138,11 +138,14 @@ TEST_CASE("rdb file: a bitmap is the string with the same bits") {
 
 TEST_CASE("rdb file: a type that torc lacks is named, and the keys behind it are read") {
   CHECK(summary_of(file_of("REDIS0017", key("g", "\x24\x40\1") + kLastKey)) ==
-        "g: torc does not have the type gcra; last =v; ");
+        "g: torc cannot store the type gcra; last =v; ");
+  // In Redis 8.10 it has the number that bitmaps have later.
+  CHECK(summary_of(file_of("REDIS0015", key("g", "\x21\x40\1") + kLastKey)) ==
+        "g: torc cannot store the type gcra; last =v; ");
   const std::string paths = "\x17\2" + strings({"a"}) + '\2' + strings({"f", "v", "g", "w", "b"}) +
                             '\1' + strings({"f", "v"});
   CHECK(summary_of(file_of("VALKEY081", key("p", paths) + kLastKey)) ==
-        "p: torc does not have the type path hash; last =v; ");
+        "p: torc cannot store the type path hash; last =v; ");
 }
 
 TEST_CASE("rdb file: a key keeps its expiry across the records that describe it") {
