@@ -112,12 +112,49 @@ TEST_CASE(
 }
 
 TEST_CASE("full disks: a value that is too large for them is refused before it is stored") {
-  WriteStory story({}, ClusterOptions().promise_slots, std::chrono::hours(1), node::kSmallBytesMax);
-  for (const size_t i : {kB, kC}) story.node(i).tell_disk_space({70 << 20, 400 << 20});
-  REQUIRE(answer_to(story, put_request("k", "small")) == "OK");
-  story.run_for(std::chrono::seconds(1));  // all owners have told their room
-  CHECK(answer_to(story, put_request("k", std::string(5 << 20, 'v'))) == "DISKFULL");
-  CHECK(story.run_without({kC}, kX, get_request("k")).substr(0, 10) == "small");
+  constexpr node::DiskSpace kSmallDisk{.free = 50 << 20, .total = 200 << 20};
+  const std::string large(5 << 20, 'v');
+  // Whichever two owners are asked first, the third has last told that it has room.
+  for (const size_t roomy : {kA, kB, kC}) {
+    CAPTURE(roomy);
+    WriteStory story({}, ClusterOptions().promise_slots, std::chrono::hours(1),
+                     node::kSmallBytesMax);
+    REQUIRE(answer_to(story, put_request("k", "small")) == "OK");
+    story.run_for(std::chrono::seconds(1));
+    for (const size_t i : {kA, kB, kC})
+      story.node(i).tell_disk_space(i == roomy ? kEmptyDisk : kSmallDisk);
+    const uint64_t stored = story.node(roomy).metrics().replica_merges;
+    CHECK(answer_to(story, put_request("k", large)) == "DISKFULL");
+    CHECK(story.node(roomy).metrics().replica_merges == stored);
+
+    // Nor does the lack of room count that an owner has told earlier, if it answers in time.
+    for (const size_t i : {kA, kB, kC}) story.node(i).disk().config().outliers = 0;
+    story.network().config().latency_max = story.network().config().latency_min;
+    story.node((roomy + 1) % 3).tell_disk_space(kEmptyDisk);
+    CHECK(answer_to(story, put_request("k", large)) == "OK");
+  }
+}
+
+TEST_CASE("full disks: a write waits for a late owner on whose room it depends") {
+  WriteStory story;
+  REQUIRE(answer_to(story, {"RPUSH", "jobs", "a"}) == "1");
+  story.prepare("k", "v");
+  story.node(kB).tell_disk_space({kEmptyDisk.reserve() / 2, kEmptyDisk.total});
+  std::string expected = "2";
+  SUBCASE("it has room") {}
+  SUBCASE("it has none any more") {
+    story.node(kC).tell_disk_space({kEmptyDisk.reserve() / 2, kEmptyDisk.total});
+    expected = "nothing has happened";
+  }
+  story.hold_all(kX, {kC});
+  CHECK(answer_to(story, delete_request("k")) == "OK");  // the other owners take a deletion
+  const uint64_t stored = story.node(kA).metrics().replica_merges;
+  const auto push = story.begin(kX, call_request({"RPUSH", "jobs", "b"}));
+  story.run_for(std::chrono::milliseconds(800));
+  CHECK(push->empty());
+  CHECK(story.node(kA).metrics().replica_merges == stored);
+  const std::string answer = story.finish(kX, push);
+  CHECK_MESSAGE(answer.contains(expected), answer);
 }
 
 TEST_CASE("full disks: one of them keeps its reserve while the other owners have room") {

@@ -314,16 +314,24 @@ bool Batch::has_room_for_intents() {
 // The run knew the room on the disks, but not how large its records would be.
 bool Batch::is_admitted() {
   if (mode != Mode::kWrite || !runtime_.keeps(Rule::kRoomFirst)) return true;
+  bool is_room_known = true;
   for (Row& row : rows_) {
-    const KeyRun& key = key_of(row);
-    const bool is_usual =
-        run_.admission == Admission::kAll && !runtime_.is_large(key.record.size());
+    KeyRun& key = key_of(row);
+    const bool is_usual = run_.admission == Admission::kAll && !row.has_awaited_stores &&
+                          !runtime_.is_large(key.record.size());
     if (is_usual || key.record.empty() || (!key.has_effect && !key.is_intent)) continue;
     const storage::RecordView record = *storage::RecordView::parse(key.record);
-    const auto admission = rounds_.admission(row, bytes_to_admit(record, key.record.size()));
+    const size_t bytes = bytes_to_admit(record, key.record.size());
+    // What an owner has told earlier may be out of date. The next ask waits for its answer.
+    if (row.bytes_to_admit < bytes && !rounds_.is_room_known(row, bytes)) {
+      row.bytes_to_admit = bytes;
+      std::string().swap(key.record);  // its permit ends here
+      forget(row);
+      is_room_known = false;
+      continue;
+    }
+    const auto admission = rounds_.admission(row, bytes);
     if (admission && *admission <= run_.admission) continue;
-    // What an owner that was not asked has told may be out of date.
-    context_.links.note_disagreement(row.round.partition());
     if (rounds_.terms.holds) {
       on_asked(row, News::kBusy);
     } else if (!are_alike()) {
@@ -335,7 +343,7 @@ bool Batch::is_admitted() {
     }
     return false;
   }
-  return true;
+  return is_room_known;
 }
 
 // ---- Store

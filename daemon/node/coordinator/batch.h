@@ -106,7 +106,7 @@ class Batch {
   Task<bool> run();
   bool is_one_moment();
   bool judge_run();
-  // False: the owners lack the room for its records, so it runs again, or its commands have left.
+  // False: the owners may lack the room for its records. It runs again, or its commands have left.
   bool is_admitted();
   bool has_room_for_intents();
   // The transactions of this daemon hold too much together, and this one is not small.

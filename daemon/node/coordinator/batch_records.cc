@@ -179,6 +179,7 @@ void Batch::end_heal(Row& row, ReplicaSet failed) {
 
 void Batch::judge_promise(Row& row) {
   if (past.lacked_time && mode == Mode::kWrite && rounds_.hears_others(row)) return;
+  if (row.bytes_to_admit && rounds_.awaits_room(row, *row.bytes_to_admit)) return;
   row.is_in_doubt = false;
   if (const ReplicaSet low = row.round.low_on_room();
       low != 0 && mode == Mode::kWrite && runtime_.keeps(Rule::kRoomFirst)) {

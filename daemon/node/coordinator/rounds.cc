@@ -391,7 +391,7 @@ void Rounds::wake(Row& row) {
   again = (again & round.reachable()) | round.unasked();
   if (!is_asking) {
     send_store(row, again);
-  } else if (!is_enough(row, round.answered)) {
+  } else if (!is_enough(row, round.answered) || row.bytes_to_admit) {
     for_each_of(was_late ? 0 : round.awaited() & ~row.fetch.awaited,
                 [&](uint32_t owner) { context_.links.on_silence(round.link(owner), row.sent_at); });
     send_ask(row, again);

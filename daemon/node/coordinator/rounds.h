@@ -101,6 +101,8 @@ struct Row {
   bool is_needed = false;   // a transaction looks at its value
   storage::Version seen{};  // in the last look of a transaction
   size_t counted_bytes = 0;
+  // Of the record that an earlier run has made, if too few owners had told their room for it.
+  std::optional<size_t> bytes_to_admit{};
   bool is_in_doubt = false;  // the newest record may be that of a write which has failed
   std::optional<uint64_t> written_back{};  // KeyLog::changed of the record that was written back
 };
@@ -178,6 +180,8 @@ class Rounds final : public Part {
   bool hears_others(Row& row);
   // Like hears_others(), but it also gives them the time to sync a store that is on its way.
   bool awaits_others(Row& row);
+  // Like awaits_others(), but it waits for as long as the room for such a record is not known.
+  bool awaits_room(Row& row, size_t record_bytes);
   // Of a record of which it has only the head.
   void fetch(Row& row, const Copy& copy);
   bool has_room_for(Row& row, size_t bytes);
@@ -197,7 +201,11 @@ class Rounds final : public Part {
   bool is_enough(const Row& row, ReplicaSet owners) const;
   // Which writes of such a size enough owners have room for; none if they take not even that.
   // REQUIRES: the row was asked.
-  std::optional<Admission> admission(const Row& row, size_t record_bytes) const;
+  std::optional<Admission> admission(const Row& row, size_t record_bytes) const {
+    return admission_among(row, row.round.answered | row.round.reachable(), record_bytes);
+  }
+  // False: the admission depends on an owner that has not told its room in this round.
+  bool is_room_known(const Row& row, size_t record_bytes) const;
   // Its promises are of other owners, or from before a flush.
   bool is_outdated(const Row& row) const;
   size_t index_of(const Row& row) const { return static_cast<size_t>(&row - rows.data()); }
@@ -235,6 +243,8 @@ class Rounds final : public Part {
   void send_store(Row& row, ReplicaSet owners);
   // The owners that had room for the row's record as new data, as far as this daemon knows.
   ReplicaSet with_room_for_data(const Round& round, size_t record_bytes) const;
+  std::optional<Admission> admission_among(const Row& row, ReplicaSet owners,
+                                           size_t record_bytes) const;
   void unlock(const Row& row, Verb verb);
   void renew();
   void take_record(Row& row, uint32_t owner, const ReplyHead& head, std::string_view record,

@@ -193,6 +193,11 @@ bool Rounds::awaits_others(Row& row) {
   return round.awaited() != 0 && !row.is_late;
 }
 
+bool Rounds::awaits_room(Row& row, size_t record_bytes) {
+  if (admission_among(row, row.round.answered, record_bytes) == Admission::kAll) return false;
+  return awaits_others(row) || !is_room_known(row, record_bytes);
+}
+
 // ---- Large values
 
 void Rounds::fetch(Row& row, const Copy& copy) {

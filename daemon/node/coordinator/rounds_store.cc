@@ -76,16 +76,26 @@ ReplicaSet Rounds::with_room_for_data(const Round& round, size_t record_bytes) c
                                          : round.all() & ~round.low_on_room();
 }
 
-std::optional<Admission> Rounds::admission(const Row& row, size_t record_bytes) const {
+std::optional<Admission> Rounds::admission_among(const Row& row, ReplicaSet owners,
+                                                 size_t record_bytes) const {
   const Round& round = row.round;
-  const auto are_enough = [&](ReplicaSet owners) {
-    return row.quorum.is_met_by(owners & (round.answered | round.reachable()));
-  };
+  const auto are_enough = [&](ReplicaSet roomy) { return row.quorum.is_met_by(roomy & owners); };
   if (are_enough(with_room_for_data(round, record_bytes))) return Admission::kAll;
   for (const Admission less : {Admission::kWorkingOff, Admission::kNoGrowth}) {
     if (are_enough(round.with_room(limit_of(less), record_bytes))) return less;
   }
   return std::nullopt;
+}
+
+bool Rounds::is_room_known(const Row& row, size_t record_bytes) const {
+  const Round& round = row.round;
+  const auto known = admission_among(row, round.answered | round.refused, record_bytes);
+  // Owners take a deletion from their reserve, whatever room the others have.
+  if (known == Admission::kAll || (known && record_bytes == 0)) return true;
+  // A late owner that had no room before is not worth the wait.
+  const ReplicaSet late = round.awaited() | (round.later & round.reachable());
+  return round.unasked() == 0 &&
+         known == admission_among(row, round.answered | round.refused | late, record_bytes);
 }
 
 void Rounds::advance_storing(Row& row) {
