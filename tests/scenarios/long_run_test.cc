@@ -160,6 +160,46 @@ TEST_CASE("long runs: a script that pauses with many pages holds up no large rea
   CHECK(story.await(slow) == "1");
 }
 
+TEST_CASE("long runs: those that wait behind an oversized script hold up no smaller work") {
+  RunStory story(ClusterOptions{.permit_bytes = 2 << 20, .page_cache_bytes = 0});
+  const auto fill = [&](const std::string& key, int elements) {
+    const std::string push = " do redis.call('RPUSH', KEYS[1], ('x'):rep(2e4)) end";
+    story.eval(0, "for i = 1, " + std::to_string(elements) + push, {key});
+  };
+  fill("huge", 200);
+  fill("large", 60);
+  story.run_for(seconds(1));
+  story.node(1).disk().config().script_time = seconds(1);
+  const std::string hoard = "local s = ('x'):rep(1e3):rep(6e3) ";
+  const auto slow = story.begin(1, hoard + "for _ = 1, 2e7 do end return 1", {"a"});
+  story.run_for(seconds(4));
+  // Its next turn takes ten seconds, and those of all other scripts no time.
+  story.node(1).disk().config().script_time = seconds(10);
+  story.run_for(seconds(2));
+  story.node(1).disk().config().script_time = {};
+
+  // The commands need one page after the other, so they have a permit when they outgrow it.
+  std::vector<pb::Step> steps;
+  for (int i = 0; i < 200; ++i) steps.push_back(call_step({"LINDEX", "huge", std::to_string(i)}));
+  std::string elements;
+  story.submit(1, request_on({"huge"}, std::move(steps)),
+               [&](const node::Reply* reply) { elements = heard_of(*reply); });
+  std::vector<RunStory::Answer> waiting;
+  for (int i = 0; i < 16; ++i)
+    waiting.push_back(story.begin(1, hoard + "return #s", {"b" + std::to_string(i)}));
+  story.run_for(seconds(5));
+
+  CHECK(heard_of(story.call(1, request_on({"large"}, {call_step({"LPOS", "large", "none"})}))) ==
+        "nil");
+  CHECK(story.await(story.begin(1, kTurns + "return 2", {"c"})) == "2");
+  CHECK(slow->empty());
+  CHECK(elements.empty());
+  CHECK(story.await(slow) == "1");
+  for (const auto& answer : waiting) CHECK(story.await(answer) == "6000000");
+  story.run_until([&] { return !elements.empty(); }, seconds(60));
+  CHECK(std::ranges::count(elements, 'x') == 200 * 20'000);
+}
+
 TEST_CASE("long runs: a script that follows a chain of keys gives up its locks after 30 s") {
   RunStory story(6);
   story.eval(0, "for i = 1, 4000 do redis.call('SET', i, i + 1) end");

@@ -55,6 +55,23 @@ Task<Execution::End> Execution::go() {
   has_script_ = std::ranges::any_of(commands_, [](const Command& command) {
     return command.steps() != nullptr && has_script(*command.steps());
   });
+  co_await run_until_complete();
+  if (end_ == End::kOversized) {
+    co_await queue_as_oversized();
+    co_await run_until_complete();
+  }
+  if (end_ != End::kDone || run_.need != Run::Need::kNothing || run_.error) co_return end_;
+  is_storing_ = true;
+  Pages changed = pages_.take_changes();
+  const bool caches = changed.size() <= kCachedPagesMax;
+  co_await store(std::move(changed), caches, run_.admission != Admission::kAll);
+  // Behind the other stores, since a checkpoint of this run may have made pages of the source.
+  for (PageSet::TreeCopy& tree : pages_.take_copies()) co_await copy(std::move(tree));
+  if (end_ == End::kDone && has_large_intents(run_)) run_.memory = std::move(memory_);
+  co_return end_;
+}
+
+Task<> Execution::run_until_complete() {
   bool takes_long = false;
   for (uint32_t void_runs = 1;
        end_ == End::kDone && (run_.need == Run::Need::kThread || run_.need == Run::Need::kPages);
@@ -71,24 +88,33 @@ Task<Execution::End> Execution::go() {
     }
   }
   place_ = {};
-  if (end_ != End::kDone || run_.need != Run::Need::kNothing || run_.error) co_return end_;
-  Pages changed = pages_.take_changes();
+  if (end_ != End::kDone || run_.need != Run::Need::kNothing || run_.error || !has_script_)
+    co_return;
   // A small script has run without a permit. It must not wait for one with all that it has made.
-  size_t page_bytes = 0;
-  for (const PageSet::Page& page : changed) page_bytes += page.bytes ? page.bytes->size() : 0;
-  if (has_script_ && page_bytes > room_bytes()) {
-    const Semaphore& shared = semaphore_for(page_bytes);
-    if (page_bytes <= shared.limit() && !shared.has_room(page_bytes, connection_))
-      co_return End::kBusy;
-    co_await reserve(page_bytes);
-    if (end_ != End::kDone) co_return end_;
+  const size_t page_bytes = pages_.changed_bytes();
+  const Semaphore& shared = semaphore_for(page_bytes);
+  if (page_bytes > room_bytes() && page_bytes <= shared.limit() &&
+      !shared.has_room(page_bytes, connection_)) {
+    end_ = End::kBusy;
+    co_return;
   }
-  const bool caches = changed.size() <= kCachedPagesMax;
-  co_await store(std::move(changed), caches, run_.admission != Admission::kAll);
-  // Behind the other stores, since a checkpoint of this run may have made pages of the source.
-  for (PageSet::TreeCopy& tree : pages_.take_copies()) co_await copy(std::move(tree));
-  if (end_ == End::kDone && has_large_intents(run_)) run_.memory = std::move(memory_);
-  co_return end_;
+  co_await reserve(page_bytes);
+}
+
+// The wait can take seconds for each run that is ahead. With its permit or a script's place, the
+// run would hold up smaller work for all that time.
+Task<> Execution::queue_as_oversized() {
+  end_ = End::kDone;
+  if (long_run_ != nullptr) {
+    co_await run_job(&LongRun::drop);
+    if (end_ != End::kDone) co_return;
+    run_ = std::move(long_run_->run);
+    long_run_.reset();
+  }
+  run_.discard();
+  pages_ = PageSet(context_.page_cache.get(), run_.own);
+  memory_ = {};
+  co_await await_memory(SIZE_MAX);
 }
 
 Instant Execution::extended_until() const {
@@ -106,7 +132,7 @@ Instant Execution::extended_until() const {
 Task<> Execution::run_on_thread(bool may_repeat) {
   using Wish = LongRun::Wish;
   const Semaphore& places = context_.runtime.permits.scripts;
-  if (has_script_ && place_.bytes() == 0) {
+  if (lacks_place()) {
     for (KeyRun& key : run_.keys) std::string().swap(key.record);  // of the void run
     co_await reserve(kFirstTurnBytes);
     if (end_ != End::kDone) co_return;
@@ -117,7 +143,7 @@ Task<> Execution::run_on_thread(bool may_repeat) {
   co_await run_job(&LongRun::resume);
   while (end_ == End::kDone && long_run_->wish != Wish::kNothing) {
     // The first turn needs no place, so a short script never waits for long ones to end.
-    if (has_script_ && place_.bytes() == 0) {
+    if (lacks_place()) {
       const bool must_begin_again = !places.has_room(1, connection_);
       const bool needs_place = !must_begin_again || !may_repeat || long_run_->wish != Wish::kPages;
       if (must_begin_again) co_await run_job(&LongRun::drop);
@@ -164,6 +190,11 @@ Task<> Execution::fulfil_wish() {
   // Twice as much, as far as its semaphore has that, so that a growing run pauses only a few times.
   const size_t bytes = long_run_->pages.bytes() + long_run_->wanted_bytes;
   co_await reserve(std::max(bytes, std::min(2 * bytes, semaphore_for(bytes).limit())));
+}
+
+// The one oversized run needs none, so it never has to give up its memory to wait for one.
+bool Execution::lacks_place() const {
+  return has_script_ && place_.bytes() == 0 && !memory_.is_oversized();
 }
 
 Task<> Execution::take_place() {
@@ -238,7 +269,16 @@ Task<> Execution::reserve(size_t bytes) {
                                              std::to_string(runtime.config.run_bytes_max >> 20) +
                                              " MiB of memory, and nothing is written"});
   }
-  while (!memory_.acquire(runtime.permits, semaphore_for(bytes), bytes, connection_,
+  if (bytes > semaphore_for(bytes).limit() && !is_storing_ &&
+      !runtime.permits.oversized_runs.has_room(1, connection_)) {
+    end_ = End::kOversized;
+    co_return;
+  }
+  co_await await_memory(bytes);
+}
+
+Task<> Execution::await_memory(size_t bytes) {
+  while (!memory_.acquire(context_.runtime.permits, semaphore_for(bytes), bytes, connection_,
                           [this] { signal_.raise(); })) {
     note_progress(kLargeWorkBytes);
     while (memory_.is_waiting()) co_await signal_;

@@ -20,6 +20,7 @@ class Execution {
     kOvertaken,  // a later write has replaced a page: the records are to be read again
     kBusy,       // the other threads are
     kFailed,     // see Run::error; nothing has happened
+    kOversized,  // it has to wait for the place of such runs; go() never ends so
   };
 
   // `pages` are those of the first run.
@@ -45,15 +46,20 @@ class Execution {
  private:
   using Pages = std::vector<PageSet::Page>;
 
+  Task<> run_until_complete();
+  // Gives up all that the run has, and waits for the place of oversized runs.
+  Task<> queue_as_oversized();
   // `may_repeat`: it has not been void so often that it must be able to pause.
   Task<> run_on_thread(bool may_repeat);
   Task<> run_job(void (LongRun::*function)());
   Task<> fulfil_wish();
+  bool lacks_place() const;
   Task<> take_place();
   // Fails the run if it has waited too long for records and answers.
   bool may_wait_longer();
   // Waits until the run may have so many bytes in all. Fails it if no run may.
   Task<> reserve(size_t bytes);
+  Task<> await_memory(size_t bytes);
   Semaphore& semaphore_for(size_t bytes) const;
   size_t room_bytes() const;
   // What a long run has beside its pages.
@@ -82,6 +88,7 @@ class Execution {
   Jobs::Id job_ = 0;
   std::shared_ptr<LongRun> long_run_;  // it has the run and the pages meanwhile
   bool has_script_ = false;
+  bool is_storing_ = false;  // so the run cannot begin again
   RunMemory memory_;
   Permit place_;  // of a script that pauses
   bool awaits_answer_ = false;

@@ -38,9 +38,7 @@ void LongRun::drop() {
   is_dropped_ = true;
   resume();
   is_dropped_ = false;
-  run.need = Run::Need::kThread;
-  run.error.reset();
-  run.trial.reset();
+  run.discard();
 }
 
 bool LongRun::await(Wish wanted) {

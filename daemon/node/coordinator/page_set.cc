@@ -132,6 +132,14 @@ void PageSet::add(const storage::PageId& id, PageBytes bytes) {
   pages_[id].bytes = std::move(bytes);
 }
 
+size_t PageSet::changed_bytes() const {
+  size_t bytes = 0;
+  for (const std::vector<Page>* const pages : {&changed_, &made_}) {
+    for (const Page& page : *pages) bytes += page.bytes != nullptr ? page.bytes->size() : 0;
+  }
+  return bytes;
+}
+
 std::vector<PageSet::Page> PageSet::take_changes() {
   std::ranges::move(made_, std::back_inserter(changed_));
   made_.clear();

@@ -113,6 +113,8 @@ class PageSet final : public storage::PageSource {
   std::vector<Page> take_changes();
   std::vector<TreeCopy> take_copies() { return std::move(copies_); }
   size_t bytes() const { return bytes_; }
+  // Of the pages that take_changes() would return.
+  size_t changed_bytes() const;
 
  private:
   struct Known {

@@ -79,6 +79,14 @@ void Run::take_one_time(std::optional<uint64_t> now_ms) {
   }
 }
 
+void Run::discard() {
+  need = Need::kThread;
+  error.reset();
+  trial.reset();
+  outcomes.clear();
+  for (KeyRun& key : keys) std::string().swap(key.record);
+}
+
 size_t Run::read_bytes() const {
   size_t bytes = 0;
   for (const KeyRun& key : keys) bytes += key.base.record.size();

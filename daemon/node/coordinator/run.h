@@ -119,6 +119,8 @@ struct Run {
     admission = allowed;
     trial.reset();
   }
+  // Frees what it has made. It is void then, and needs a thread.
+  void discard();
   // Of the records of its keys.
   size_t read_bytes() const;
   // It can be repeated. `may_take_long`: it is not on the thread of the Node.

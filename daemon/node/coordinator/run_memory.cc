@@ -6,9 +6,9 @@ namespace torc::node {
 
 bool RunMemory::acquire(Permits& permits, Semaphore& shared, size_t bytes, uint32_t connection,
                         std::function<void()> on_grant) {
-  if (bytes <= shared.limit() && place_.bytes() == 0)
+  if (bytes <= shared.limit() && !is_oversized())
     return shared.acquire(permit_, bytes, connection, std::move(on_grant));
-  // While the run waits for the place, its permit covers what it has taken so far.
+  // A run that cannot begin again waits here with the permit for what it has taken so far.
   if (!permits.oversized_runs.acquire(place_, 1, connection, std::move(on_grant))) return false;
   permit_ = {};
   return true;

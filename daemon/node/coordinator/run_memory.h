@@ -19,8 +19,9 @@ class RunMemory {
                std::function<void()> on_grant);
 
   bool is_waiting() const { return permit_.is_waiting() || place_.is_waiting(); }
+  bool is_oversized() const { return place_.bytes() != 0; }
   // SIZE_MAX for an oversized run.
-  size_t bytes() const { return place_.bytes() != 0 ? SIZE_MAX : permit_.bytes(); }
+  size_t bytes() const { return is_oversized() ? SIZE_MAX : permit_.bytes(); }
 
  private:
   Permit permit_;
