@@ -160,7 +160,13 @@ ScanOptions ScanOptions::of(Call& call, ValueType type) {
 }
 
 bool ScanOptions::wants(Call& call, std::string_view name) const {
-  return !pattern || pattern->matches(name, call.keyspace.work);
+  if (!pattern) return true;
+  if (call.failed()) return false;
+  uint64_t steps = 0;
+  const bool matches = pattern->matches(name, steps);
+  call.spend(steps);
+  call.limit_work();
+  return matches;
 }
 
 void answer_scan(Call& call, uint64_t cursor, const Elements& found) {
