@@ -1,10 +1,53 @@
-"""The cases of limits_test: limits.py CASE PORT PID LIMIT_MIB, or --list-quick, or --list-all."""
+"""The cases of limits_test: limits.py CASE PORT PID LIMIT_MIB, or --list-quick, or --list-all.
+
+These cases try the limits of docs/COMMANDS.md, in the order of its table. Where the input or the stored data has to be
+as large as what it asks for, a case goes less than a hundred times beyond the limit.
+
+limit                       far beyond it                   ten clients just below it
+a key                       commands_amplify                words
+a string                    commands_amplify                strings
+what is sent or read of it  commands_amplify                strings
+BITOP                       commands_amplify                strings
+an element                  commands_amplify                large_elements
+what a command goes through commands_go_through_too_much    large_elements, small_elements
+a listing                   commands_go_through_too_much    large_elements, small_elements
+what a command holds        commands_go_through_too_much    large_elements, small_elements
+changes in collections      commands_amplify                scripts_push
+names of channels, groups   commands_amplify                words
+blocked commands            waiting_clients                 waiting_clients (1)
+arguments                   commands_amplify                words
+... of one that blocks      commands_amplify                words
+the text of a script        commands_amplify                connections
+a run of a script (2)       lua_amplifies, scripts_run_away scripts_hold, scripts_push
+the memory of a run         scripts_run_away                scripts_push
+compiling and loading       scripts_run_away                scripts_hold
+the keys of a transaction   scripts_run_away                scripts_hold
+what MULTI queues           scripts_run_away                connections, strings
+what it goes through        commands_go_through_too_much    small_elements
+its values                  commands_amplify                strings
+subscriptions               waiting_clients                 waiting_clients
+commands sent ahead         unread_replies                  unread_replies (3)
+unread messages             unread_replies                  connections
+LCS                         commands_amplify                strings
+a geo search                geo_search                      geo_search
+pattern matching (4)        patterns                        patterns
+KEYS                        connections                     connections
+CLIENT LIST                 (5)                             waiting_clients
+
+(1) A client blocks with one command of 64 KiB at most, so it takes hundreds to come near this limit.
+(2) Its times take no memory, and no input stays just below them on every machine. The 30 s of waiting need several
+    daemons, so tests/scenarios/long_run_test.cc has them.
+(3) The clients share this limit when memory is short, so together they stay just below it.
+(4) The key patterns of a user take no memory beside the keys. tests/daemon/resp/users_test.cc has their limit.
+(5) The 10,000 clients of one daemon cannot reach this limit, since their names have at most 256 bytes.
+"""
 
 import os
 import re
 import resource
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, suppress
 from pathlib import Path
 
 from chaos_lib.resp import Connection, ReplyError, encode
@@ -30,6 +73,18 @@ def quick(function):
     return case(function)
 
 
+def error_in(replies):
+    """The first error, also among the replies of an EXEC."""
+    own = replies[-1] if isinstance(replies[-1], list) else []
+    return next((reply for reply in [*replies, *own] if isinstance(reply, ReplyError)), None)
+
+
+def next_replies(connection):
+    while not (replies := connection.receive()):
+        pass
+    return replies
+
+
 class Daemon:
     """Sends commands, and watches what they cost the daemon."""
 
@@ -43,10 +98,10 @@ class Daemon:
         return Connection(self.address, 600)
 
     def ask(self, commands):
-        """The last reply, or the first error."""
+        """The first error, or else the last reply."""
         with self.connect() as connection:
             replies = connection.pipeline(commands)
-        return next((reply for reply in replies if isinstance(reply, ReplyError)), replies[-1])
+        return error_in(replies) or replies[-1]
 
     def prepare(self, *commands):
         for words in commands:
@@ -55,60 +110,68 @@ class Daemon:
                 raise SystemExit(f"{str(words)[:200]}: {reply}")
 
     def refuses(self, what, *commands, word="TOOBIG"):
-        began = self._cpu_seconds()
+        began = self.cpu_seconds()
         reply = self.ask(commands)
-        is_quick = self._cpu_seconds() - began < CPU_SECONDS_MAX
+        is_quick = self.cpu_seconds() - began < CPU_SECONDS_MAX
         self.judge(what, began, is_quick and isinstance(reply, ReplyError) and reply.word == word, reply)
 
     def closes(self, what, data):
         """The daemon refuses a command by its announced size, or by its first part."""
-        began = self._cpu_seconds()
+        began = self.cpu_seconds()
         with self.connect() as connection:
             try:
                 connection.send(data)
-                while not (replies := connection.receive()):
-                    pass
-                reply = replies[-1]
+                reply = next_replies(connection)[-1]
             except ConnectionError as error:
                 reply = error
         self.judge(what, began, isinstance(reply, (ReplyError, ConnectionError)), reply)
 
-    def serves(self, what, commands_of, clients=CLIENTS, refusals_max=0):
-        """Each client sends the commands for its number, all at once."""
-        def error_of(i):
-            reply = self.ask(commands_of(i))
-            return reply if isinstance(reply, ReplyError) else None
+    def serves(self, what, commands_of, clients=CLIENTS, busy="nothing has happened"):
+        """Each client sends the commands for its number, all at once, and each has to be served.
 
-        began = self._cpu_seconds()
-        with ThreadPoolExecutor(clients) as pool:
-            errors = [error for error in pool.map(error_of, range(clients)) if error]
-        # On a busy machine the last ones can reach their deadline while they wait for memory.
-        refusals = [error for error in errors if "nothing has happened" not in str(error)]
-        is_served = len(errors) < clients and len(refusals) <= refusals_max
-        self.judge(f"{clients} clients: {what}", began, is_served, f"{len(errors)} errors {errors[:1]}")
+        On a loaded machine the last ones can reach their deadline while they wait for memory. Those that are told
+        `busy` try again, as long as each round serves somebody.
+        """
+        began = self.cpu_seconds()
+        waiting, rounds = list(range(clients)), 0
+        while True:
+            # The connections stay until all are answered, and so does what the daemon holds for them.
+            with ExitStack() as stack, ThreadPoolExecutor(clients) as pool:
+                connections = [stack.enter_context(self.connect()) for _ in waiting]
+                replies = pool.map(lambda connection, i: error_in(connection.pipeline(commands_of(i))), connections, waiting)
+                errors = {i: error for i, error in zip(waiting, replies, strict=True) if error}
+            rounds += 1
+            if len(errors) in (0, len(waiting)) or any(busy not in str(error) for error in errors.values()):
+                break
+            waiting = list(errors)
+        self.judge(f"{clients} clients: {what}", began, not errors, next(iter(errors.values()), f"all served, rounds: {rounds}"))
 
-    def crowd(self, what, commands):
-        """Each command has a connection of its own, and all are sent before a reply is read."""
-        began = self._cpu_seconds()
+    def crowd(self, what, commands, refusal="nothing has happened", refusals=None):
+        """Each command has a connection of its own, and all are sent before a reply is read.
+
+        Some have to be served. The number of the others has to be in `refusals`, and their errors have to say `refusal`.
+        """
+        began = self.cpu_seconds()
         connections = [self.connect() for _ in commands]
         for connection, words in zip(connections, commands, strict=True):
             connection.send(encode(*words))
         errors = []
         for connection in connections:
             with connection:
-                while not (replies := connection.receive()):
-                    pass
-            errors += [reply for reply in replies if isinstance(reply, ReplyError)]
-        self.judge(f"{len(commands)} clients: {what}", began, len(errors) < len(commands), f"{len(errors)} errors {errors[:1]}")
+                errors += [reply for reply in next_replies(connection) if isinstance(reply, ReplyError)]
+        others = [error for error in errors if refusal not in str(error)]
+        is_right = not others and len(errors) in (refusals or range(len(commands)))
+        self.judge(f"{len(commands)} clients: {what}", began, is_right, f"{len(errors)} errors {(others or errors)[:1]}")
 
     def judge(self, what, began, is_right, reply):
         peak_mib = int(re.search(r"VmHWM:\s*(\d+)", (self.process / "status").read_text())[1]) // 1024
         (self.process / "clear_refs").write_text("5")  # the peak begins anew
         is_right = is_right and peak_mib <= self.limit_mib
         self.failures += not is_right
-        print(f"{'ok' if is_right else 'FAILED'}: {what}: {peak_mib} MiB, {self._cpu_seconds() - began:.1f} s of CPU: {str(reply)[:90]}")
+        print(f"{'ok' if is_right else 'FAILED'}: {what}: {peak_mib} MiB, {self.cpu_seconds() - began:.1f} s of CPU: {str(reply)[:90]}",
+              flush=True)
 
-    def _cpu_seconds(self):
+    def cpu_seconds(self):
         fields = (self.process / "stat").read_text().rpartition(")")[2].split()
         return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
@@ -129,15 +192,19 @@ def string_of(key, mib):
     return script(f"{ONE_MIB} redis.call('SET', KEYS[1], v:rep({mib}))", key)
 
 
-def add_members(daemon, command, key, count, padding=0):
-    """Members that are numbers, with so many more bytes. `command` is Lua for the words of one in `words`."""
+def announcement(*words, size):
+    """The start of a command whose last argument has that size."""
+    return b"*%d\r\n" % (len(words) + 1) + encode(*words).split(b"\r\n", 1)[1] + b"$%d\r\n" % size
+
+
+def add_members(daemon, command, key, count, padding=0, present=0):
+    """Adds members by SADD or ZADD until there are `count`. They are numbers, with so many more bytes."""
     per_script = min(count, 250_000, 32 * MIB // (padding + 1))
-    for first in range(0, count, per_script):
+    for first in range(present, count, per_script):
         daemon.prepare(script(f"""
             local pad, words = ('x'):rep({padding}), {{}}
             for i = {first + 1}, {min(first + per_script, count)} do
               if '{command}' == 'ZADD' then words[#words + 1] = i end
-              if '{command}' == 'GEOADD' then words[#words + 1] = i / 1e7 words[#words + 1] = 0 end
               words[#words + 1] = i .. pad
               if #words >= 3000 or #words * #pad > 2^22 then redis.call('{command}', KEYS[1], unpack(words)) words = {{}} end
             end
@@ -182,7 +249,10 @@ def commands_amplify(daemon):
     daemon.refuses("what it writes", *transaction([("COPY", "string", f"copy:{i}") for i in range(800)]))
     daemon.refuses("copies in another database", script("for i = 1, 3200 do redis.call('COPY', KEYS[1], i, 'DB', 1) end", "string"))
     daemon.refuses("the values of a script", pushes("k", 25600))
-    daemon.closes("an argument", b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1677721600\r\n")
+    for words in (("SET", "k"), ("SET", "k", "v", "IFEQ"), ("PUBLISH", "c"), ("RPUSH", "k"), ("EVAL", "return 1", 0)):
+        daemon.closes(f"the last argument of {words}", announcement(*words, size=1600 * MIB))
+    for words in ("'RPUSH', KEYS[1], v", "'SADD', KEYS[1], v", "'XADD', KEYS[1], '*', 'f', v"):
+        daemon.refuses(f"an element: {words}", script(f"{ONE_MIB} v = v:rep(30) redis.call({words})", "k"))
     daemon.closes("the number of arguments", b"*100000000\r\n")
     daemon.refuses("a key", ("GET", "k" * 6_553_600))
     daemon.refuses("a channel", ("SUBSCRIBE", "c" * 102_400))
@@ -204,6 +274,7 @@ def scripts_run_away(daemon):
     daemon.refuses("a paged string", script(ONE_MIB + "for i = 0, 510 do redis.call('SETRANGE', KEYS[1], i * 2^20, v) end", "k"))
     daemon.refuses("small elements", script("local t = {} for i = 1, 5000 do t[i] = i end while true do redis.call('RPUSH', KEYS[1], unpack(t)) end", "k"))
     daemon.refuses("a library", ("FUNCTION", "LOAD", "#!lua name=l\nlocal s = 'x' while true do s = s .. s end"))
+    daemon.refuses("the time of a library", ("FUNCTION", "LOAD", "#!lua name=l\nfor i = 1, 2.5e9 do end"))
     daemon.refuses("what MULTI queues", *transaction([("SET", "k", "v")] * 200_000))
 
 
@@ -212,9 +283,11 @@ def commands_go_through_too_much(daemon):
     add_members(daemon, "SADD", "set", 2_100_000)
     daemon.refuses("a union", ("SUNIONSTORE", "k", *["set"] * 100))
     daemon.refuses("a sort", ("SORT", "set", "ALPHA", "STORE", "k"))
-    daemon.refuses("a transaction", *transaction([("SINTERCARD", 2, "set", "set")] * 500))
+    daemon.prepare(script("local t = {} for i = 1, 5000 do t[i] = i end for i = 1, 200 do redis.call('RPUSH', KEYS[1], unpack(t)) end", "million"))
+    daemon.refuses("a transaction", *transaction([("LPOS", "million", "none")] * 1000))
     daemon.prepare(*[pushes("list", 200)] * 3)
     daemon.refuses("a listing", ("LRANGE", "list", 0, -1))
+    daemon.refuses("a listing in a script", script("return #redis.call('LRANGE', KEYS[1], 0, 199)", "list"))
     daemon.refuses("a search", ("LPOS", "list", "none"))
     daemon.refuses("a dump", ("DUMP", "list"))
     daemon.refuses("a script", script("for i = 0, 599 do redis.call('LINDEX', KEYS[1], i) end", "list"))
@@ -245,6 +318,19 @@ def scripts_hold(daemon):
     daemon.serves("names", lambda i: [script(f"local name = ('{i}'):rep(6e4) for i = 1, 500 do redis.call('SET', name .. i, i) end")])
     daemon.serves("libraries", lambda i: [("FUNCTION", "LOAD", f"#!lua name=l{i}\nlocal s = 'x' for i = 1, 25 do s = s .. s end "
                                                                f"redis.register_function('f{i}', function() end)")])
+    daemon.serves("the instructions of a library", lambda i: [("FUNCTION", "LOAD", "REPLACE", "#!lua name=slow\nfor i = 1, 2e7 do end "
+                                                                                             f"redis.register_function('g{i}', function() end)")])
+
+
+@quick
+def words(daemon):
+    name, mib = "n" * 1023, b"x" * (MIB - 1024)
+    daemon.serves("a key", lambda i: [("SET", str(i) * 65_535, 1), ("GET", str(i) * 65_535)])
+    daemon.serves("a channel", lambda i: [("SUBSCRIBE", f"{name}{i}"), ("PSUBSCRIBE", f"{name}{i}")])
+    daemon.serves("a group", lambda i: [("XGROUP", "CREATE", f"s{i}", name, "$", "MKSTREAM"), ("XGROUP", "CREATECONSUMER", f"s{i}", name, name)])
+    daemon.serves("a command that blocks", lambda i: [("BLPOP", *[f"{i}:{j:1000}" for j in range(64)], 0.1)])
+    daemon.serves("the arguments of a script", lambda _: [(*script("return #ARGV"), *[mib] * 16)])
+    daemon.serves("those of a command", lambda i: [("RPUSH", f"list:{i}", *[mib] * 16)])
 
 
 @case
@@ -255,6 +341,11 @@ def strings(daemon):
     value = b"x" * (16 * MIB - 1024)
     daemon.serves("SET", lambda i: [("SET", keys(i)[0], value)])
     daemon.serves("GET", lambda i: [("GET", keys(i)[0])])
+    daemon.serves("a message", lambda _: [("PUBLISH", "c", value)])
+    daemon.serves("a transaction that returns one", lambda i: transaction([("GET", keys(i)[0]), ("GET", "none")]))
+    half = value[:8 * MIB - 1024]
+    daemon.serves("IFEQ", lambda i: [("SET", keys(i)[0], half), ("SET", keys(i)[0], half, "IFEQ", half)])
+    daemon.serves("the longest string", lambda i: [("SETBIT", f"long:{i}", 2**32 - 1, 1), ("BITCOUNT", f"long:{i}")])
     daemon.serves("a script that sets one", lambda i: [string_of(keys(i)[0], 15)])
     daemon.serves("copies", lambda i: transaction([("COPY", keys(i)[0], key) for key in keys(i)[1:]]))
     daemon.serves("a transaction that reads", lambda i: transaction([("STRLEN", key) for key in keys(i)]))
@@ -274,11 +365,14 @@ def large_elements(daemon):
     daemon.serves("a search", lambda _: [("LPOS", "long", "none")])
     daemon.serves("a script that reads", lambda _: [script("for i = 0, 249 do redis.call('LINDEX', KEYS[1], i) end", "long")])
     daemon.serves("a listing", lambda _: [("LRANGE", "list", 0, -1)])
+    daemon.serves("a listing in a script", lambda _: [script("return #redis.call('LRANGE', KEYS[1], 0, 14)", "list")])
     daemon.serves("a dump", lambda _: [("DUMP", "list")])
     daemon.serves("a copy", lambda i: [("COPY", "list", f"copy:{i}")])
     daemon.serves("a new set", lambda i: [("SUNIONSTORE", f"union:{i}", "set")])
     daemon.serves("a sorted list", lambda i: [("SORT", "names", "BY", "nosort", "GET", "st*", "STORE", f"sorted:{i}")])
     daemon.serves("an element", lambda i: [("HSET", f"hash:{i}", "field", b"x" * (16 * MIB - 2048))])
+    daemon.serves("a member", lambda i: [("SADD", f"set:{i}", b"x" * (4 * MIB - 1))])
+    daemon.serves("an entry", lambda i: [("XADD", f"stream:{i}", "*", "field", b"x" * (16 * MIB - 2048))])
     daemon.serves("a listing and a script", lambda i: [pushes(f"new:{i}", 240) if i % 2 else ("LRANGE", "list", 0, -1)])
 
 
@@ -290,16 +384,31 @@ def small_elements(daemon):
     daemon.serves("a new set", lambda i: [("SUNIONSTORE", f"union:{i}", "set")])
     daemon.serves("a new sorted set", lambda i: [("ZUNIONSTORE", f"union:{i}", 1, "sorted")])
     daemon.serves("a sort", lambda i: [("SORT", "sorted", "STORE", f"union:{i}")])
-    daemon.serves("a geo search", lambda _: [("GEOSEARCH", "sorted", "FROMMEMBER", 1, "BYRADIUS", 1000, "km", "ASC", "COUNT", 10)])
+    daemon.serves("a search", lambda i: [("LPOS", f"union:{i}", "none")])
+    daemon.serves("a transaction", lambda i: transaction([("LPOS", f"union:{i}", "none")] * 2))
     daemon.serves("a removal", lambda i: [("LTRIM", f"union:{i}", 0, 1_000_000)])
 
 
 @case
+def geo_search(daemon):
+    search = ("GEOSEARCH", "places", "FROMMEMBER", 1, "BYRADIUS", 1000, "km", "ASC", "COUNT", 10)
+    add_members(daemon, "ZADD", "places", 3_800_000)
+    daemon.serves("a geo search", lambda _: [search])
+    add_members(daemon, "ZADD", "places", 5_000_000, present=3_800_000)
+    daemon.refuses("a geo search", search)
+
+
+@case
 def connections(daemon):
-    for first in range(0, 750, 250):
-        daemon.prepare(script(f"local name = ('k'):rep(6e4) for i = {first}, {first + 249} do redis.call('SET', name .. i, 1) end"))
+    def add_long_keys(first, end):
+        for i in range(first, end, 250):
+            daemon.prepare(script(f"local name = ('k'):rep(6e4) for i = {i}, {i + 249} do redis.call('SET', name .. i, 1) end"))
+
+    add_long_keys(0, 750)
     # The calls that run at one time share the limit.
-    daemon.serves("KEYS", lambda _: [("KEYS", "*")], refusals_max=CLIENTS - 1)
+    daemon.serves("KEYS", lambda _: [("KEYS", "*")], busy="KEYS")
+    add_long_keys(750, 7500)
+    daemon.refuses("KEYS", ("KEYS", "*"), word="ERR")
     daemon.serves("commands in MULTI", lambda i: transaction([("INCR", f"count:{i}")] * 99_000))
     daemon.serves("the texts of scripts", lambda i: [script(f"return {i}" + " " * (MIB - 100))])
     subscribers = [daemon.connect() for _ in range(CLIENTS)]
@@ -322,15 +431,66 @@ def small_scripts(daemon):
 
 @case
 def waiting_clients(daemon):
+    daemon.serves("channels", lambda i: [("SUBSCRIBE", f"{i}:{j:998}") for j in range(1500)])
     daemon.refuses("channels", *[("SUBSCRIBE", f"{i:1000}") for i in range(200_000)])
     daemon.refuses("patterns", *[("PSUBSCRIBE", f"{i}*") for i in range(400_000)])
-    daemon.prepare(("SET", "a" * 60_000, 1))
-    daemon.refuses("pattern matching", ("KEYS", "*" + "a" * 30_000 + "b*"))
-    daemon.crowd("blocked commands", [("BLPOP", *[f"{i}:{j:1000}" for j in range(60)], 2) for i in range(3000)])
-    named = [daemon.connect() for _ in range(3000)]
+    blocking = [("BLPOP", *[f"{i}:{j:1000}" for j in range(60)], 2) for i in range(3000)]
+    daemon.crowd("blocked commands", blocking[:180], refusals=range(1))
+    daemon.crowd("blocked commands", blocking, "wait for too many keys", range(1, 3000))
+    named = [daemon.connect() for _ in range(9000)]
     for connection in named:
-        connection.command("CLIENT", "SETNAME", "n" * 60_000)
-    daemon.serves("CLIENT LIST", lambda _: [("CLIENT", "LIST"), ("PING",)])
+        if error := error_in(connection.pipeline([("CLIENT", "SETNAME", "n" * 256)])):
+            raise SystemExit(error)
+    daemon.serves("CLIENT LIST", lambda _: [("CLIENT", "LIST")])
+
+
+@case
+def patterns(daemon):
+    pattern = "*" + "x" * 1000 + "y"  # It takes 16 steps for each byte of a name.
+    add_members(daemon, "SADD", "few", 5, MIB)
+    add_members(daemon, "SADD", "many", 240, MIB)
+    daemon.serves("pattern matching", lambda _: [("SSCAN", "few", 0, "MATCH", pattern)])
+    daemon.refuses("a pattern", ("KEYS", pattern * 60))
+    daemon.refuses("pattern matching", ("SSCAN", "many", 0, "MATCH", pattern, "COUNT", 1000))
+
+
+@case
+def unread_replies(daemon):
+    """Commands wait behind one that blocks, and messages for a subscriber that does not read."""
+    command = encode("SET", "k", b"x" * MIB)
+
+    def send_ahead(connection, mib):
+        connection.send(encode("BLPOP", "gate", 0))
+        for _ in range(mib):
+            connection.send(command)
+
+    began = daemon.cpu_seconds()
+    with ExitStack() as stack:
+        connections = [stack.enter_context(daemon.connect()) for _ in range(CLIENTS)]
+        for connection in connections:
+            send_ahead(connection, 24)
+        daemon.prepare(("RPUSH", "gate", *range(CLIENTS)))
+        errors = []
+        for connection in connections:
+            replies = []
+            while len(replies) < 1 + 24:
+                replies += connection.receive()
+            errors += [reply for reply in replies if isinstance(reply, ReplyError)]
+    daemon.judge(f"{CLIENTS} clients: commands sent ahead", began, not errors, errors[:1])
+
+    began = daemon.cpu_seconds()
+    with daemon.connect() as connection:
+        with suppress(ConnectionError):
+            send_ahead(connection, 2048)
+        reply = error_in(next_replies(connection))
+    daemon.judge("commands sent ahead", began, str(reply).startswith("TOOBIG"), reply)
+
+    began = daemon.cpu_seconds()
+    with daemon.connect() as subscriber:
+        subscriber.command("SUBSCRIBE", "c")
+        daemon.prepare(*[script(ONE_MIB + "for i = 1, 15 do redis.call('PUBLISH', 'c', v) end")] * 430)
+        reply = daemon.ask([("PUBSUB", "NUMSUB", "c")])
+    daemon.judge("unread messages", began, reply == [b"c", 0], reply)
 
 
 def main():
