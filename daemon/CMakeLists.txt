@@ -58,7 +58,7 @@ file(GLOB line_sources ctl/help.cc ctl/main.cc ctl/offline_commands.cc)
 list(REMOVE_ITEM ctl_sources ${line_sources})
 torc_library(torc_ctl WARM SOURCES ${ctl_sources}
              LINK torc_input torc_placement torc_password torc_rdb torc_rocks torc_node_proto torc_toml torc_version
-                  PkgConfig::HIREDIS OpenSSL::SSL Threads::Threads nlohmann_json::nlohmann_json absl::flat_hash_map)
+                  PkgConfig::HIREDIS PkgConfig::MICROHTTPD OpenSSL::SSL Threads::Threads nlohmann_json::nlohmann_json absl::flat_hash_map)
 
 # The shell: sockets, threads, clocks and files.
 file(GLOB_RECURSE shell_sources CONFIGURE_DEPENDS shell/*.cc)

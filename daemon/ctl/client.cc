@@ -196,6 +196,12 @@ std::expected<Client, std::string> Client::connect_to(const Endpoint& endpoint,
   if (pong->type == REDIS_REPLY_ERROR) return failed(text_of(*pong));
   if (!client.next_reply()) return failed(failure_of(*client.context_, client.tls_));
   redisSetTimeout(client.context_.get(), {kAnswerTimeoutS, 0});
+  if (!credentials.cluster_id.empty()) {
+    const Reply info = client.exchange({"INFO", "cluster"});
+    if (!info) return failed(failure_of(*client.context_, client.tls_));
+    if (!text_of(*info).contains("torc_cluster_id:" + credentials.cluster_id))
+      return failed("it is no member of the cluster " + credentials.cluster_id);
+  }
   if (credentials.database.value_or(0) != 0) {
     const std::string number = std::to_string(*credentials.database);
     const Reply chosen = client.exchange({"SELECT", number});

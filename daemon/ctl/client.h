@@ -26,6 +26,7 @@ struct Credentials {
   std::string user;                  // empty: the default user
   std::string password;              // empty: logs in nowhere
   std::optional<uint32_t> database;  // if one was chosen
+  std::string cluster_id{};          // if it is set, a server outside that cluster counts as absent
 };
 
 struct FreeReply {

@@ -61,6 +61,11 @@ std::expected<bool, std::string> is_redis(Client& client) {
   return std::unexpected(error);
 }
 
+std::string fetch_cluster_id(Client& client) {
+  const auto info = client.ask({"INFO", "cluster"});
+  return std::string(info ? info_field(text_of(**info), "torc_cluster_id") : "");
+}
+
 std::expected<void, std::string> service_of(const Json& status) {
   if (status.value("forked", Json()) == true) {
     return std::unexpected("other daemons follow another topology: see the alarms of torc status");

@@ -24,6 +24,9 @@ MemberAddress address_of(const nlohmann::json& member);
 // Whether the server is a Redis, and no daemon. One that denies INFO is taken for a Redis.
 std::expected<bool, std::string> is_redis(Client& client);
 
+// Empty for a Redis, for a daemon that is no member yet, and if the server does not tell.
+std::string fetch_cluster_id(Client& client);
+
 // An error, in the cluster's words, when a part of the keys can be neither read nor written.
 std::expected<void, std::string> service_of(const nlohmann::json& status);
 

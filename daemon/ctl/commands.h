@@ -86,8 +86,9 @@ struct CopyOptions {
   bool skips_refused = false;
   bool is_dry_run = false;
   bool follows = false;
-  bool deletes = false;   // the target of a follower may have keys
-  bool verifies = false;  // instead of copying, or after following
+  bool deletes = false;               // the target of a follower may have keys
+  bool verifies = false;              // instead of copying, or after following
+  std::optional<Endpoint> metrics{};  // where a follower serves its lag
 };
 Outcome copy_keys(Client& client, const CopyOptions& options);
 

@@ -341,7 +341,7 @@ Outcome find_source(ImportArguments& given) {
 
 void add_import_command(const AddCommand& command, ImportArguments& given) {
   CLI::App* sub = command(
-      "import", "store keys from a running Redis, an RDB file, `export`, or lines of commands",
+      "import", "store keys from a Redis, a cluster, an RDB file, `export`, or lines of commands",
       [&given](Client& client) {
         return given.copy.source.empty() ? import_keys(client, given.options)
                                          : copy_keys(client, given.copy);
@@ -353,7 +353,7 @@ void add_import_command(const AddCommand& command, ImportArguments& given) {
                 "name each key that is refused, and go on");
   CLI::Option* from = sub->add_option(
       "--from", given.from,
-      "copy a Redis or Redis Cluster: redis[s]://[USER:PASSWORD@]HOST[:PORT][/DATABASE]");
+      "copy a Redis, Redis Cluster or torc: redis[s]://[USER:PASSWORD@]HOST[:PORT][/DATABASE]");
   from->type_name("URL")->excludes(file);
   CopyOptions& copy = given.copy;
   CLI::Option* dry =
@@ -364,6 +364,15 @@ void add_import_command(const AddCommand& command, ImportArguments& given) {
           ->excludes(dry);
   sub->add_flag("--delete", copy.deletes,
                 "follow into a cluster with keys, and delete those that the source lacks")
+      ->needs(follow);
+  const auto set_metrics = [&copy](const std::string& text) {
+    constexpr int kMetricsPort = 7301;
+    const auto address = parse_endpoint(text, kMetricsPort);
+    if (!address) throw CLI::ValidationError("--metrics", address.error());
+    copy.metrics = *address;
+  };
+  sub->add_option_function<std::string>("--metrics", set_metrics, "serve the lag for Prometheus")
+      ->type_name("HOST:PORT")
       ->needs(follow);
   sub->add_flag("--verify", copy.verifies, "only compare both sides; with --follow, at its end")
       ->needs(from)

@@ -13,6 +13,7 @@
 #include "daemon/ctl/transfer/dump_writer.h"
 #include "daemon/ctl/transfer/keyspace.h"
 #include "daemon/ctl/transfer/rdb_export.h"
+#include "daemon/ctl/transfer/tally.h"
 
 namespace torc::ctl {
 namespace {
@@ -21,10 +22,11 @@ namespace {
 struct Exported {
   DumpWriter dump{};
   std::optional<RdbExport> rdb{};  // takes its place
-  size_t keys = 0;
-  CodeCount code{};
-  size_t flawed = 0;  // keys that the dump lacks
-  size_t causal = 0;  // those of them that no RDB file can hold
+  Tally tally{[](const KeyPiece& last, const Verdict& verdict) {
+    print(key_text(last.key, last.database) + " is not exported: " + verdict.why + "\n", stderr);
+    return Outcome();
+  }};
+  size_t causal = 0;  // those of the flawed keys that no RDB file can hold
   bool has_unreadable_keys = false;
 
   Outcome add(KeyPiece piece) {
@@ -38,19 +40,19 @@ struct Exported {
     } else if (piece.type != "script") {
       if (Outcome added = rdb->add(piece); !added) return added;
     }
-    if (piece.is_last && !piece.is_abandoned) piece.is_code() ? code.add(piece) : void(++keys);
-    if (!piece.flaw.empty()) {
-      print(key_text(piece.key, piece.database) + " is not exported: " + piece.flaw + "\n", stderr);
-      ++flawed;
-      has_unreadable_keys |= is_unreadable(piece.flaw);
-    }
-    return std::ferror(stdout) == 0 ? Outcome() : flush_output();
+    has_unreadable_keys |= is_unreadable(piece.flaw);
+    const Fate fate = piece.flaw.empty() ? Fate::kStored : Fate::kRefused;
+    return std::ferror(stdout) == 0 ? tally.count(piece, {fate, piece.flaw}) : flush_output();
   }
 
+  size_t keys() const { return tally.keys(Fate::kStored); }
+  size_t flawed() const { return tally.keys(Fate::kRefused); }
+
   std::string summary() const {
-    const std::string text = "exported " + std::to_string(keys) + " keys";
-    if (!rdb || code.scripts == 0) return text + code.text() + "\n";
-    return text + CodeCount{.libraries = code.libraries}.text() + "; an RDB file cannot hold the " +
+    const CodeCount code = tally.code(Fate::kStored);
+    if (!rdb || code.scripts == 0) return "exported " + tally.stored_text() + "\n";
+    return "exported " + std::to_string(keys()) + " keys" +
+           CodeCount{.libraries = code.libraries}.text() + "; an RDB file cannot hold the " +
            counted(code.scripts, "script") + "\n";
   }
 };
@@ -64,8 +66,8 @@ Outcome report_omissions(const Keyspace& keyspace, const Exported& done) {
   for (const std::string& what : omitted.left_out) print("left out " + what + "\n", stderr);
   print(lead_warning(omitted.lead_ms, "correct them, and export again"), stderr);
   std::string words = keyspace.gaps_text();
-  if (done.flawed > 0) {
-    words += std::string(words.empty() ? "" : "; ") + "it lacks " + counted(done.flawed, "key") +
+  if (done.flawed() > 0) {
+    words += std::string(words.empty() ? "" : "; ") + "it lacks " + counted(done.flawed(), "key") +
              ", named above";
   }
   if (words.empty()) return {};
@@ -79,7 +81,7 @@ Outcome report_omissions(const Keyspace& keyspace, const Exported& done) {
 
 // An export that lacks what another run might get is kept, but not in the place of an earlier one.
 Outcome commit_rdb_file(OutputFile& file, const Keyspace& keyspace, const Exported& done) {
-  const bool is_whole = done.flawed == done.causal && keyspace.gaps_text().empty();
+  const bool is_whole = done.flawed() == done.causal && keyspace.gaps_text().empty();
   if (is_whole || !file.replaces()) return file.commit();
   const std::string name = file.divert(".incomplete");
   Outcome committed = file.commit();
@@ -106,7 +108,7 @@ Outcome export_keys(Client& client, bool strings_only, const std::string& rdb_fi
   done.dump.finish();
   if (read) read = flush_output();
   if (!read) {
-    return std::unexpected("the export ends after " + std::to_string(done.keys) +
+    return std::unexpected("the export ends after " + std::to_string(done.keys()) +
                            " keys, and is not complete: " + read.error());
   }
   print(done.summary(), stderr);
@@ -130,9 +132,9 @@ Outcome salvage_keys(const std::string& dir, bool ignores_lead) {
         stderr);
   std::string lost = (*store)->damage();
   if (!lost.empty()) lost += ", and the dump lacks them";
-  if (done.flawed > 0) {
+  if (done.flawed() > 0) {
     lost += std::string(lost.empty() ? "" : "; ") + "the dump lacks " +
-            counted(done.flawed, "collection") + ", named above";
+            counted(done.flawed(), "collection") + ", named above";
   }
   if (*gaps == 0) return lost.empty() ? Outcome() : std::unexpected(lost);
   return std::unexpected((lost.empty() ? "" : lost + "; ") + "damage hides keys in " +

@@ -1,37 +1,26 @@
-#include <unistd.h>
-
-#include <chrono>
 #include <cstdio>
 #include <functional>
 #include <optional>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
 #include "daemon/ctl/backup/backup_reader.h"
-#include "daemon/ctl/backup/group_restore.h"
 #include "daemon/ctl/backup/resume_advice.h"
-#include "daemon/ctl/backup/staged_restore.h"
-#include "daemon/ctl/backup/stored_pages.h"
 #include "daemon/ctl/backup/stored_pieces.h"
 #include "daemon/ctl/cluster_status.h"
 #include "daemon/ctl/command_reader.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/counted.h"
 #include "daemon/ctl/files.h"
+#include "daemon/ctl/transfer/copier.h"
 #include "daemon/ctl/transfer/keyspace.h"
-#include "daemon/ctl/write_pool.h"
+#include "daemon/ctl/transfer/progress.h"
 #include "daemon/node/base/util/glob.h"
-#include "storage/types/collection.h"
-#include "storage/types/field_lifetimes.h"
 
 namespace torc::ctl {
 namespace {
-
-constexpr size_t kWrittenBytesAtOnce = 4 << 20;
-// A larger collection takes several commands.
-constexpr size_t kFlatBytesMax = 1 << 20;
-constexpr auto kProgressInterval = std::chrono::seconds(1);
 
 // Fails with `words` if any database has a key.
 Outcome check_empty(Client& client, const std::string& words) {
@@ -43,159 +32,98 @@ Outcome check_empty(Client& client, const std::string& words) {
   return std::unexpected("the cluster may hold data: " + keyspace->gaps_text());
 }
 
-// What one command takes to write the key; nullopt if it is too large for that.
-std::optional<std::vector<std::string>> values_of(const BackupKey& key) {
-  if (key.type == storage::ValueType::kString) return key.values;
-  const std::string& value = key.values.front();
-  if (!storage::is_root(value))
-    return value.size() <= kFlatBytesMax ? std::optional(key.values) : std::nullopt;
-  StoredPages pages(key.stores, key.partition);
-  auto flat = storage::flat_of(key.type, key.stored_key(), value, pages, kFlatBytesMax);
-  if (!flat) return std::nullopt;
-  if (storage::carries_lifetimes(key.type, *flat))
-    storage::shift_lifetimes(*flat, -static_cast<int64_t>(key.lead_ms));
-  return std::vector{*std::move(flat)};
+// Also an empty cluster keeps what it has, since its clients may begin before the restore ends.
+CopyRule rule_of(const RestoreOptions& options) {
+  return {.conflict = options.overwrites ? Conflict::kOverwrite : Conflict::kKeep,
+          .retries = true,
+          .counts_replaced = options.overwrites};
 }
 
-// Gathers small keys into groups, and restores the others one by one.
+// Gives the keys of a backup to a copier, and tells what has become of them.
 class Restorer {
  public:
   Restorer(Client& client, const RestoreOptions& options)
-      : client_(client), overwrites_(options.overwrites), pattern_(options.pattern) {}
+      : overwrites_(options.overwrites),
+        pattern_(options.pattern),
+        copier_(client, rule_of(options), tally_) {}
 
   Outcome add(const BackupKey& key) {
-    if (key.is_script)
-      return pattern_ ? Outcome() : give_stored(key, std::bind_front(&Restorer::load, this));
-    if (pattern_ && !pattern_->matches(key.key)) {
-      ++unmatched_;
+    if (pattern_ && (key.is_script || !pattern_->matches(key.key))) {
+      unmatched_ += key.is_script ? 0 : 1;
       return {};
     }
-    if (is_staging_key(key.key)) {
-      tally_.refused.emplace(key.stored_key(), kIsStagingKey);
-      return {};
+    if (is_drawn() && progress_.is_due()) progress_.show(tally_.stored_text());
+    const KeySink sink = [this](KeyPiece piece) { return copier_.add(std::move(piece)); };
+    for (int tries = 1;; ++tries) {
+      if (Outcome given = give_encoded(key, sink); !given || !interruption_) return given;
+      if (tries == kTriesMax) return std::unexpected(*interruption_);
+      interruption_.reset();
+      std::this_thread::sleep_for(kRetryDelay);
     }
-    auto values = values_of(key);
-    if (!values) return add_large(key);
-    for (const std::string& value : *values) bytes_ += value.size();
-    bytes_ += key.key.size();
-    std::vector<SmallKey>& keys = group_[key.database];
-    keys.push_back({std::string(key.key), key.is_causal, *std::move(values), key.expires_at_ms,
-                    key.gone_at_ms, key.type});
-    const bool is_full = keys.size() >= kKeysWrittenAtOnce || bytes_ >= kWrittenBytesAtOnce;
-    return is_full ? send_group() : Outcome();
   }
 
-  // After a failure it only counts the groups that are under way.
-  Outcome finish(bool goes_on) {
-    if (Outcome written = pool_.finish(); !written || !goes_on) return written;
-    return restore_group(client_, std::move(group_), overwrites_, tally_);
-  }
+  Outcome finish() { return copier_.flush(); }
 
   std::string summary() const {
-    std::string words =
-        "restored " + std::to_string(tally_.restored) + " keys" + code_.text() + "\n";
+    std::string words = "restored " + tally_.stored_text() + "\n";
     if (overwrites_)
-      words += std::to_string(tally_.replaced) + " of the keys have replaced one in the cluster\n";
+      words += std::to_string(tally_.replaced_keys()) +
+               " of the keys have replaced one in the cluster\n";
     const size_t without_left = words.size();
     const auto left = [&words](size_t keys, const char* why) {
       if (keys > 0) words += "left " + std::to_string(keys) + " " + why + "\n";
     };
-    left(tally_.kept,
+    left(tally_.keys(Fate::kKept),
          overwrites_
              ? "as they are in the cluster: clients have just made them keys of another kind"
              : "as they are in the cluster: only --overwrite replaces a key");
     left(unmatched_, "that do not match");
-    left(tally_.expired, "that have expired");
-    left(tally_.deleted,
+    left(tally_.keys(Fate::kExpired), "that have expired");
+    left(tally_.keys(Fate::kDeleted),
          "deleted: they were deleted in the last ten seconds, or while versions were ahead, "
          "as after wrong clocks or many restarts");
-    left(tally_.refused.size(),
+    left(tally_.keys(Fate::kRefused),
          "that the cluster has refused, or that are not whole in the backup");
     return words.size() == without_left ? words + "left none\n" : words;
   }
 
   // An error unless the cluster has all that has not expired.
   Outcome report_missing() const {
-    for (const auto& [key, why] : tally_.refused) {
-      print("not restored: " + quoted_word(storage::plain_name(key)) + ": " + why + "\n", stderr);
-    }
-    if (tally_.refused.size() + tally_.deleted + refused_code_.sum() == 0) return {};
+    const size_t deleted = tally_.keys(Fate::kDeleted);
+    if (tally_.all(Fate::kRefused) + deleted == 0) return {};
     return std::unexpected(
         "the restore is not complete: the cluster lacks " +
-        counted(tally_.refused.size() + tally_.deleted, "key") + refused_code_.text() +
-        (tally_.deleted > 0 ? "; for the deleted ones, run it again later with --merge" : ""));
+        counted(tally_.keys(Fate::kRefused) + deleted, "key") + tally_.code(Fate::kRefused).text() +
+        (deleted > 0 ? "; for the deleted ones, run it again later with --merge" : ""));
   }
 
  private:
-  Outcome send_group() {
-    bytes_ = 0;
-    return pool_.start([this, group = std::exchange(group_, {})](Client& client) mutable {
-      RestoreTally tally;
-      const Outcome done = restore_group(client, std::move(group), overwrites_, tally);
-      return [this, tally, done] {
-        tally_.add(tally);
-        show_progress();
-        return Outcome(done);
-      };
-    });
-  }
-
-  Outcome add_large(const BackupKey& key) {
-    using End = StagedRestore::End;
-    const std::string name(key.key);
-    if (Outcome chosen = client_.select(key.database); !chosen) return chosen;
-    const auto done = restore_staged(client_, key, overwrites_,
-                                     [&] { return delete_with_retries(client_, name); });
-    if (!done) return std::unexpected(done.error());
-    tally_.restored += done->end == End::kRestored || done->end == End::kReplaced;
-    tally_.replaced += done->end == End::kReplaced;
-    tally_.kept += done->end == End::kKept;
-    tally_.expired += done->end == End::kExpired;
-    if (done->end == End::kRefused) tally_.refused.emplace(key.stored_key(), done->why);
-    show_progress();
+  Outcome judge(const KeyPiece& last, const Verdict& verdict) {
+    const std::string name =
+        last.is_code() ? "the " + last.type + " " + quoted_word(last.commands.front().back())
+                       : quoted_word(last.key);
+    // Other refusals, such as for lack of a right, would meet all further keys, too.
+    const bool is_singular = !last.flaw.empty() || last.is_code() || last.type == "causal" ||
+                             verdict.why.starts_with("TOOBIG");
+    if (verdict.fate == Fate::kKept && last.is_code()) {
+      print_notice("left " + name + " as it is in the cluster");
+    } else if (verdict.fate == Fate::kRefused && is_singular) {
+      print_notice("not restored: " + name + ": " + verdict.why);
+    } else if (verdict.fate == Fate::kInterrupted && !last.is_first) {
+      interruption_ = name + ": " + verdict.why;
+    } else if (verdict.fate >= Fate::kRefused) {
+      return std::unexpected(verdict.why);
+    }
     return {};
   }
 
-  Outcome load(const KeyPiece& code) {
-    WordViews command(code.commands.front().begin(), code.commands.front().end());
-    if (!overwrites_) std::erase(command, "REPLACE");
-    const auto replies = ask_with_retries(client_, {command});
-    if (!replies) return std::unexpected(replies.error());
-    const redisReply& reply = *replies->front();
-    if (is_transient(reply)) return std::unexpected(std::string(text_of(reply)));
-    if (text_of(reply).starts_with("ERR Library '")) {
-      print("left the library " + quoted_word(command.back()) + " as it is in the cluster\n",
-            stderr);
-      return {};
-    }
-    if (reply.type == REDIS_REPLY_ERROR) {
-      print("not restored: the " + code.type + " " + quoted_word(command.back()) + ": " +
-                std::string(text_of(reply)) + "\n",
-            stderr);
-    }
-    (reply.type == REDIS_REPLY_ERROR ? refused_code_ : code_).add(code);
-    return {};
-  }
-
-  void show_progress() {
-    const auto now = std::chrono::steady_clock::now();
-    if (!is_terminal_ || now - shown_at_ < kProgressInterval) return;
-    shown_at_ = now;
-    print("\r" + std::to_string(tally_.restored) + " keys", stderr);
-  }
-
-  Client& client_;
   const bool overwrites_;
   const std::optional<node::Glob> pattern_;
-  KeyGroup group_;
-  size_t bytes_ = 0;  // of its keys
-  RestoreTally tally_;
+  Tally tally_{std::bind_front(&Restorer::judge, this)};
+  Copier copier_;
   size_t unmatched_ = 0;
-  CodeCount code_;
-  CodeCount refused_code_;
-  const bool is_terminal_ = isatty(STDERR_FILENO) != 0;
-  std::chrono::steady_clock::time_point shown_at_{};
-  WritePool pool_{client_};
+  std::optional<std::string> interruption_;  // of a key of several pieces, which is given again
+  Progress progress_;
 };
 
 }  // namespace
@@ -232,7 +160,8 @@ Outcome restore(Client& client, const RestoreOptions& options) {
   };
   Outcome done =
       backup->visit(lead_ms, [&](const BackupKey& key) { return advised(restorer.add(key)); });
-  if (Outcome rest = advised(restorer.finish(done.has_value())); done) done = std::move(rest);
+  if (Outcome rest = advised(restorer.finish()); done) done = std::move(rest);
+  erase_progress();
   print(restorer.summary());
   std::fflush(stdout);  // before the errors
   const Outcome whole = restorer.report_missing();

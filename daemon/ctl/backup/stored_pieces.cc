@@ -29,15 +29,48 @@ class StoredStream final : public VisitedStream {
   const std::function<Status(Outcome)> end_batch_;
 };
 
+KeyPiece head_of(const BackupKey& key) {
+  KeyPiece head{
+      .database = key.database, .key = std::string(key.key), .type = std::string(key.type_name())};
+  if (key.gone_at_ms != 0) head.gone_at_ms = static_cast<long long>(key.gone_at_ms);
+  return head;
+}
+
+// What TORC.SET takes as the key's value; nullopt if the key is too large for that.
+std::optional<std::string> encoded_value_of(const BackupKey& key) {
+  const std::string& value = key.values.front();
+  if (key.type == storage::ValueType::kString) return value;
+  if (!storage::is_root(value))
+    return value.size() <= kPieceBytesMax ? std::optional(value) : std::nullopt;
+  StoredPages pages(key.stores, key.partition);
+  auto flat = storage::flat_of(key.type, key.stored_key(), value, pages, kPieceBytesMax);
+  if (flat && storage::carries_lifetimes(key.type, *flat))
+    storage::shift_lifetimes(*flat, -static_cast<int64_t>(key.lead_ms));
+  return flat;
+}
+
 }  // namespace
+
+Outcome give_encoded(const BackupKey& key, const KeySink& sink) {
+  const bool is_plain = !key.is_script && !key.is_causal && !is_staging_key(key.key);
+  std::optional<std::string> value = is_plain ? encoded_value_of(key) : std::nullopt;
+  if (!value) return give_stored(key, sink);
+  KeyPiece piece = head_of(key);
+  piece.is_encoded = true;
+  Words& command = piece.commands.emplace_back(Words{"TORC.SET", piece.key, {}});
+  command.back() = *std::move(value);
+  if (key.type != storage::ValueType::kString) command.insert(command.end(), {"TYPE", piece.type});
+  if (key.expires_at_ms != 0)
+    command.insert(command.end(), {"PXAT", std::to_string(key.expires_at_ms)});
+  return sink(std::move(piece));
+}
 
 Outcome give_stored(const BackupKey& key, const KeySink& sink) {
   if (key.is_library) return sink(library_piece(key.values.front()));
   if (key.is_script) return sink(script_piece(key.values.front()));
   std::optional<long long> at_ms;
   if (key.expires_at_ms != 0) at_ms = static_cast<long long>(key.expires_at_ms);
-  KeyPiece head{.key = std::string(key.key), .type = std::string(key.type_name())};
-  head.database = key.database;
+  KeyPiece head = head_of(key);
   head.is_in_parts = key.type == storage::ValueType::kPagedString;
   if (is_staging_key(head.key)) return PieceCutter(std::move(head), sink).abandon(kIsStagingKey);
   if (!head.is_compound()) return give_key(std::move(head), key.values, at_ms, sink);

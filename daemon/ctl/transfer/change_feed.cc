@@ -1,5 +1,6 @@
 #include "daemon/ctl/transfer/change_feed.h"
 
+#include <thread>
 #include <utility>
 
 namespace torc::ctl {
@@ -19,7 +20,7 @@ std::expected<CommandCalls, std::string> count_calls(Client& server) {
 
 }  // namespace
 
-std::expected<ChangeFeed, std::string> ChangeFeed::open(Client& server) {
+std::expected<ChangeFeed, std::string> ChangeFeed::open(Client& server, Server kind) {
   auto listener = server.connect_again();
   if (!listener) return std::unexpected(listener.error());
   // In RESP2 the news come as messages, to the client that REDIRECT names.
@@ -31,12 +32,15 @@ std::expected<ChangeFeed, std::string> ChangeFeed::open(Client& server) {
   if (!reply)
     return std::unexpected("--follow needs CLIENT TRACKING (since Redis 6) and SUBSCRIBE: " +
                            reply.error());
+  ChangeFeed feed(server, kind, *std::move(listener));
+  if (kind == Server::kTorc) return feed;
   const auto listed = only(ask_with_retries(server, {WordViews{"COMMAND"}}));
   auto calls = count_calls(server);
   if (!calls || calls->empty())
     return std::unexpected("--follow needs INFO commandstats: " + calls.error_or("it is empty"));
-  return ChangeFeed(server, *std::move(listener),
-                    listed ? RedisCommands(**listed) : RedisCommands(), *std::move(calls));
+  if (listed) feed.commands_ = RedisCommands(**listed);
+  feed.calls_ = *std::move(calls);
+  return feed;
 }
 
 void ChangeFeed::note_calls(CommandCalls calls) {
@@ -63,7 +67,10 @@ std::expected<bool, std::string> ChangeFeed::receive(std::chrono::milliseconds w
     awaits_pong_ = false;
     return true;
   }
-  if (parts[2]->type == REDIS_REPLY_NIL) loss_ = "a database of the source was flushed";
+  if (parts[2]->type == REDIS_REPLY_NIL) {
+    loss_ = kind_ == Server::kRedis ? "a database of the source was flushed"
+                                    : "the source was flushed, or its members have changed";
+  }
   if (bytes_ > kChangesBytesMax) loss_ = "too many keys have changed";
   if (!loss_.empty()) return true;
   for (const redisReply* const key : parts_of(*parts[2])) add(text_of(*key));
@@ -73,7 +80,7 @@ std::expected<bool, std::string> ChangeFeed::receive(std::chrono::milliseconds w
 void ChangeFeed::add(std::string_view key) {
   const auto [kept, is_new] = keys_.emplace(key);
   if (!is_new) return;
-  order_.push_back({&*kept, Clock::now()});
+  order_.push_back(&*kept);
   bytes_ += kChangeOverheadBytes + kept->size();
 }
 
@@ -87,9 +94,11 @@ Outcome ChangeFeed::poll() {
 }
 
 Outcome ChangeFeed::catch_up() {
-  auto calls = count_calls(*server_);
-  if (!calls) return std::unexpected(calls.error());
-  note_calls(*std::move(calls));
+  if (kind_ == Server::kRedis) {
+    auto calls = count_calls(*server_);
+    if (!calls) return std::unexpected(calls.error());
+    note_calls(*std::move(calls));
+  }
   listener_.send({"PING"});
   for (awaits_pong_ = true; awaits_pong_;) {
     const auto has_come = receive(kPongWaitMax);
@@ -100,17 +109,24 @@ Outcome ChangeFeed::catch_up() {
   return {};
 }
 
+// A daemon announces each write within 2 s, if it runs. So the time is counted in its answers.
+Outcome ChangeFeed::catch_up_fully() {
+  constexpr int kAnswers = 25;
+  constexpr std::chrono::milliseconds kPause(100);
+  for (int i = 0; kind_ == Server::kTorc && i < kAnswers && loss_.empty(); ++i) {
+    if (Outcome known = catch_up(); !known) return known;
+    std::this_thread::sleep_for(kPause);
+  }
+  return catch_up();
+}
+
 Words ChangeFeed::take(size_t count_max) {
   Words keys;
   for (; keys.size() < count_max && !order_.empty(); order_.pop_front()) {
-    keys.push_back(std::move(keys_.extract(*order_.front().key).value()));
+    keys.push_back(std::move(keys_.extract(*order_.front()).value()));
     bytes_ -= kChangeOverheadBytes + keys.back().size();
   }
   return keys;
-}
-
-ChangeFeed::Clock::duration ChangeFeed::age() const {
-  return order_.empty() ? Clock::duration() : Clock::now() - order_.front().seen_at;
 }
 
 }  // namespace torc::ctl

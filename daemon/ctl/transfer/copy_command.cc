@@ -2,12 +2,12 @@
 #include <string>
 #include <utility>
 
+#include "daemon/ctl/cluster_status.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/counted.h"
 #include "daemon/ctl/transfer/comparison.h"
+#include "daemon/ctl/transfer/copier.h"
 #include "daemon/ctl/transfer/follower.h"
-#include "daemon/ctl/transfer/import_tally.h"
-#include "daemon/ctl/transfer/key_writer.h"
 #include "daemon/ctl/transfer/keyspace.h"
 #include "daemon/ctl/transfer/progress.h"
 
@@ -28,18 +28,24 @@ Outcome with_keyspaces(Client& client, const CopyOptions& options, const Keyspac
                           [&](const std::string& id) { return source->run_ids().contains(id); })) {
     return std::unexpected("the source and the target are the same server");
   }
+  if (source->server() == Server::kTorc && target->server() == Server::kTorc) {
+    const std::string id = fetch_cluster_id(client);
+    if (!id.empty() && id == fetch_cluster_id(*reached))
+      return std::unexpected("the source and the target are the same cluster");
+  }
   return task(*source, *target);
 }
 
-Outcome copy_once(Keyspace& source, KeyWriter& writer, const CopyOptions& options) {
+Outcome copy_all(Keyspace& source, Copier& copier, const CopyOptions& options) {
   Progress progress;
   uint64_t keys = 0;
-  Outcome done = source.read_all([&](KeyPiece piece) {
-    if (piece.is_last) ++keys;
-    progress.show_bar(options.is_dry_run ? "checking" : "copying", keys, source.estimated_keys());
-    return writer.add(std::move(piece));
+  Outcome done = copier.copy([&](const KeySink& sink) {
+    return source.read_all([&](KeyPiece piece) {
+      if (piece.is_last) ++keys;
+      progress.show_bar(options.is_dry_run ? "checking" : "copying", keys, source.estimated_keys());
+      return sink(std::move(piece));
+    });
   });
-  if (Outcome sent = writer.flush(); done) done = std::move(sent);
   if (!done) return done;
   for (const std::string& what : source.omissions().left_out) print_notice("left out " + what);
   if (source.gaps_text().empty()) return {};
@@ -49,10 +55,7 @@ Outcome copy_once(Keyspace& source, KeyWriter& writer, const CopyOptions& option
 }
 
 // A follower deletes what the source does not have, so it must not meet keys of others by surprise.
-Outcome check_for_follow(Keyspace& source, Keyspace& target, bool deletes) {
-  if (source.server() != Server::kRedis)
-    return std::unexpected("--follow needs a Redis as its source");
-  if (deletes) return {};
+Outcome check_no_keys(Keyspace& target) {
   return target.scan([](Client& client, const WordViews& keys) -> Outcome {
     return std::unexpected("the target has keys, such as " +
                            key_text(keys.front(), client.database()) +
@@ -61,28 +64,20 @@ Outcome check_for_follow(Keyspace& source, Keyspace& target, bool deletes) {
   });
 }
 
-Outcome copy_or_follow(Client& client, const CopyOptions& options) {
-  ImportTally tally(options.is_dry_run ? "cannot take" : options.skips_refused ? "skipped" : "");
-  using enum KeyWriter::Mode;
-  const bool mirrors = options.follows && options.skips_refused;
-  KeyWriter writer(client, tally.report(),
-                   options.is_dry_run ? kDryRun
-                   : mirrors          ? kMirror
-                                      : kWrite);
-  Outcome done = with_keyspaces(client, options, [&](Keyspace& source, Keyspace& target) {
-    return options.follows ? check_for_follow(source, target, options.deletes)
-                           : copy_once(source, writer, options);
+Outcome copy_once(Client& client, const CopyOptions& options) {
+  const bool skips = options.is_dry_run || options.skips_refused;
+  Tally tally(import_judge(options.is_dry_run ? "cannot take" : skips ? "skipped" : ""));
+  Outcome done = with_keyspaces(client, options, [&](Keyspace& source, Keyspace&) {
+    Copier copier(client, {.is_dry_run = options.is_dry_run}, tally);
+    return copy_all(source, copier, options);
   });
-  if (done && options.follows) done = follow(client, writer, options);
-  if (options.follows) {
-    if (done) print_notice("stopped: the target has the changes up to the signal");
-  } else if (done || tally.stored() > 0) {
+  if (done || tally.all(Fate::kStored) > 0)
     print_notice((options.is_dry_run ? "would import " : "imported ") + tally.stored_text());
-  }
-  if (tally.skipped() == 0) return done;
-  if (!options.is_dry_run) print_notice("skipped " + counted(tally.skipped(), "key"));
+  const size_t skipped = skips ? tally.all(Fate::kRefused) : 0;
+  if (skipped == 0) return done;
+  if (!options.is_dry_run) print_notice("skipped " + counted(skipped, "key"));
   if (!done || !options.is_dry_run) return done;
-  return std::unexpected("the target cannot take " + counted(tally.skipped(), "key"));
+  return std::unexpected("the target cannot take " + counted(skipped, "key"));
 }
 
 }  // namespace
@@ -94,8 +89,16 @@ Outcome copy_keys(Client& client, const CopyOptions& options) {
                            std::to_string(client.database()) +
                            " in --from, too, or in neither address");
   }
-  Outcome done = options.verifies && !options.follows ? Outcome() : copy_or_follow(client, options);
-  if (done && options.verifies) done = with_keyspaces(client, options, compare_keys);
+  Outcome done;
+  if (options.follows) {
+    done = with_keyspaces(client, options, [&](Keyspace&, Keyspace& target) {
+      return options.deletes ? Outcome() : check_no_keys(target);
+    });
+    if (done) done = follow(client, options);
+  } else {
+    done = options.verifies ? with_keyspaces(client, options, compare_keys)
+                            : copy_once(client, options);
+  }
   erase_progress();
   return done;
 }

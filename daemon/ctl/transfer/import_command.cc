@@ -1,12 +1,10 @@
 #include <string>
-#include <utility>
 
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/counted.h"
 #include "daemon/ctl/files.h"
+#include "daemon/ctl/transfer/copier.h"
 #include "daemon/ctl/transfer/dump_reader.h"
-#include "daemon/ctl/transfer/import_tally.h"
-#include "daemon/ctl/transfer/key_writer.h"
 #include "daemon/ctl/transfer/rdb_import.h"
 
 namespace torc::ctl {
@@ -15,18 +13,17 @@ Outcome import_keys(Client& client, const ImportOptions& options) {
   const auto file = open_input(options.file);
   if (!file) return std::unexpected(file.error());
   const std::string name = options.file == "-" ? "standard input" : options.file;
-  ImportTally tally(options.skips_refused ? "skipped" : "");
-  KeyWriter writer(client, tally.report());
+  Tally tally(import_judge(options.skips_refused ? "skipped" : ""));
   const auto read_keys = is_rdb_file(file->get()) ? read_rdb_file : read_dump;
-  Outcome read = read_keys(file->get(), client.database(),
-                           [&writer](KeyPiece piece) { return writer.add(std::move(piece)); });
-  if (Outcome sent = writer.flush(); !sent) read = std::move(sent);
-  if (read || tally.stored() > 0) print("imported " + tally.stored_text() + "\n", stderr);
-  if (tally.skipped() > 0) print("skipped " + counted(tally.skipped(), "command") + "\n", stderr);
-  if (!read) return std::unexpected(name + ": " + read.error());
-  if (tally.stored() == 0 && tally.skipped() > 0) {
-    return std::unexpected(name + ": every command was refused");
-  }
+  const Outcome copied = Copier(client, {}, tally).copy([&](const KeySink& sink) {
+    return read_keys(file->get(), client.database(), sink);
+  });
+  const size_t stored = tally.all(Fate::kStored);
+  const size_t skipped = options.skips_refused ? tally.all(Fate::kRefused) : 0;
+  if (copied || stored > 0) print("imported " + tally.stored_text() + "\n", stderr);
+  if (skipped > 0) print("skipped " + counted(skipped, "command") + "\n", stderr);
+  if (!copied) return std::unexpected(name + ": " + copied.error());
+  if (stored == 0 && skipped > 0) return std::unexpected(name + ": every command was refused");
   return {};
 }
 

@@ -12,6 +12,7 @@
 #include "daemon/input/number.h"
 #include "daemon/input/text.h"
 #include "storage/types/collection.h"
+#include "storage/types/field_lifetimes.h"
 
 namespace torc::ctl {
 namespace {
@@ -72,15 +73,29 @@ std::vector<WordViews> KeyPiece::commands_on(std::string_view name) const {
   return views;
 }
 
-Outcome KeyPiece::add_lead_to_fields(ExpiryLead& lead) {
+Outcome KeyPiece::add_lead(ExpiryLead& lead) {
+  Outcome known;
+  const auto later = [&](long long at_ms) {
+    const auto led_ms = lead.added_to(at_ms);
+    if (!led_ms) known = std::unexpected(led_ms.error());
+    return led_ms.value_or(at_ms);
+  };
+  if (expires_at_ms > 0) expires_at_ms = later(*expires_at_ms);
   for (Words& command : commands) {
-    if (command.front() != kTimedFieldCommand) continue;
-    std::string& time = command[kFieldExpiryPosition];
-    const auto at_ms = lead.added_to(input::to_number<long long>(time).value_or(1));
-    if (!at_ms) return std::unexpected(at_ms.error());
-    time = std::to_string(*at_ms);
+    if (is_encoded && type == "hash" &&
+        storage::carries_lifetimes(storage::ValueType::kHash, command[2]))
+      storage::shift_lifetimes(command[2], later(0));
+    const bool is_set = is_encoded || (type == "string" && !is_in_parts);
+    if (!is_set && command.front() != kTimedFieldCommand) continue;
+    // The options of a SET follow its value, and that of a field precedes it.
+    const size_t end = is_set ? command.size() : kFieldExpiryPosition + 1;
+    for (size_t i = is_set ? 4 : kFieldExpiryPosition; known && i < end; ++i) {
+      const long long at_ms = input::to_number<long long>(command[i]).value_or(0);
+      if (at_ms > 0 && input::lower_case(command[i - 1]) == "pxat")
+        command[i] = std::to_string(later(at_ms));
+    }
   }
-  return {};
+  return known;
 }
 
 Outcome PieceCutter::add_elements(std::span<std::string> elements,

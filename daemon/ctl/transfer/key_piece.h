@@ -68,9 +68,12 @@ struct KeyPiece {
   std::vector<Words> commands{};
   bool replaces = true;      // false: its elements are added to the key that is there
   bool is_in_parts = false;  // a string that is made by SETRANGE, not by SET
+  bool is_encoded = false;   // one TORC.SET has the value as a daemon stores it
   bool is_first = true;
   bool is_last = true;
   uint64_t line = 0;  // where the key begins in a dump
+  // Of a key of a backup: from then on it counts as expired, and is not written.
+  std::optional<long long> gone_at_ms{};
 
   // Of the last piece:
   std::optional<long long> expires_at_ms{};  // a SET has its own PXAT instead
@@ -80,14 +83,18 @@ struct KeyPiece {
 
   // It takes several commands.
   bool is_compound() const {
-    return is_in_parts || type == "stream" || collection_type_named(type) != nullptr;
+    return is_in_parts || (!is_encoded && (type == "stream" || collection_type_named(type)));
   }
+  // Whether the target is asked about the key first. The values of a causal key need its context to
+  // replace those that are there. Without a DEL, a PEXPIREAT would also end a key of another type.
+  bool depends_on_target() const { return type == "causal" || (!replaces && expires_at_ms); }
   bool is_code() const { return type == "script" || type == "library"; }
   size_t bytes() const;
   std::string staging_key() const { return staging_key_of(key); }
   // The commands, with `name` in the place of the key. REQUIRES: is_compound().
   std::vector<WordViews> commands_on(std::string_view name) const;
-  Outcome add_lead_to_fields(ExpiryLead& lead);
+  // Adds the lead to all its expiries.
+  Outcome add_lead(ExpiryLead& lead);
 };
 
 using KeySink = std::function<Outcome(KeyPiece)>;

@@ -18,6 +18,7 @@ namespace {
 constexpr std::string_view kScanCount = "500";  // a Redis serves nobody else meanwhile
 // Many, since they may be of sixteen databases, and are read and written by database.
 constexpr std::string_view kDaemonScanCount = "10000";
+constexpr uint32_t kDaemonDatabases = 16;
 constexpr const char* kCutOffReplica = "this Redis is a replica that is cut off from its master";
 
 bool is_cut_off(std::string_view info) {
@@ -157,7 +158,9 @@ void Keyspace::check_lifetime_commands(Client& client) {
 }
 
 Outcome Keyspace::scan(const PageVisitor& visit) {
-  for (const uint32_t database : databases_) {
+  // One scan of a daemon covers all databases.
+  const std::set databases = server_ == Server::kTorc ? std::set{chosen_.value_or(0)} : databases_;
+  for (const uint32_t database : databases) {
     for (Client* const client : clients_) {
       if (Outcome selected = client->select(database); !selected) return selected;
       if (Outcome scanned = scan_at(*client, visit); !scanned) return scanned;
@@ -199,6 +202,7 @@ Outcome Keyspace::scan_at(Client& client, const PageVisitor& visit) {
 
 Outcome Keyspace::read(Client& client, const WordViews& keys, const KeySink& sink) {
   KeyReader reader(dialects_.try_emplace(&client, client).first->second, server_, strings_only_);
+  if (server_ == Server::kTorc) databases_.insert(client.database());
   Outcome done = reader.read(keys, sink);
   omissions_.other_types += reader.left_out();
   omissions_.lead_ms = std::max(omissions_.lead_ms, reader.lead_ms());
@@ -209,13 +213,9 @@ Outcome Keyspace::read_all(const KeySink& sink) {
   const KeySink found = [&sink](KeyPiece piece) {
     return piece.type == "none" ? Outcome() : sink(std::move(piece));
   };
-  Outcome scanned =
+  const Outcome scanned =
       scan([&](Client& client, const WordViews& keys) { return read(client, keys, found); });
-  if (scanned && server_ != Server::kRedis && !strings_only_) {
-    fetch_libraries(*clients_.front());
-    scanned = read_scripts(sink);
-  }
-  return scanned ? give_libraries(sink) : scanned;
+  return scanned ? give_code(sink) : scanned;
 }
 
 void Keyspace::fetch_libraries(Client& client) {
@@ -229,7 +229,12 @@ void Keyspace::fetch_libraries(Client& client) {
   }
 }
 
-Outcome Keyspace::give_libraries(const KeySink& sink) const {
+Outcome Keyspace::give_code(const KeySink& sink) {
+  if (server_ == Server::kTorc && !strings_only_) {
+    libraries_.clear();
+    fetch_libraries(*clients_.front());
+    if (Outcome given = read_scripts(sink); !given) return given;
+  }
   for (const std::string& code : libraries_) {
     if (Outcome given = sink(library_piece(code)); !given) return given;
   }
@@ -239,13 +244,33 @@ Outcome Keyspace::give_libraries(const KeySink& sink) const {
 Outcome Keyspace::read_scripts(const KeySink& sink) {
   const auto scripts = only(ask_with_retries(*clients_.front(), {WordViews{"SCRIPT", "LIST"}}));
   if (!scripts) {
-    omissions_.gaps.push_back("it lacks the scripts: " + scripts.error());
+    add_once(omissions_.gaps, "it lacks the scripts: " + scripts.error());
     return {};
   }
   for (const redisReply* const script : parts_of(**scripts)) {
     if (Outcome given = sink(script_piece(text_of(*script))); !given) return given;
   }
   return {};
+}
+
+// The counts of keys that a daemon tells are late, and may be estimates. So it is asked for these
+// very keys in each database that was not read yet.
+std::expected<std::set<uint32_t>, std::string> Keyspace::databases_of(const WordViews& keys) {
+  std::set<uint32_t> found = databases_;
+  if (server_ == Server::kRedis || chosen_) return found;
+  Client& client = *clients_.front();
+  WordViews question = {"EXISTS"};
+  question.append_range(keys);
+  for (uint32_t database = 0; database < kDaemonDatabases; ++database) {
+    if (found.contains(database)) continue;
+    const Outcome selected = client.select(database);
+    if (!selected && selected.error().starts_with("ERR")) break;  // it has no further database
+    if (!selected) return std::unexpected(selected.error());
+    const auto count = only(ask_with_retries(client, {question}));
+    if (!count) return std::unexpected(count.error());
+    if ((*count)->integer > 0) found.insert(database);
+  }
+  return found;
 }
 
 std::expected<WordViews, std::string> Keyspace::absent(uint32_t database, const WordViews& keys) {
@@ -272,6 +297,7 @@ std::expected<WordViews, std::string> Keyspace::absent(uint32_t database, const 
 }
 
 Outcome Keyspace::refresh() {
+  if (server_ == Server::kTorc) return {};
   for (Client* const client : clients_) {
     // Redis 6.2 takes one section at a time.
     const auto replies = ask_with_retries(

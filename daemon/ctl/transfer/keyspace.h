@@ -42,18 +42,19 @@ class Keyspace {
   Outcome read(Client& client, const WordViews& keys, const KeySink& sink);
   // All keys and libraries, and the scripts of a daemon.
   Outcome read_all(const KeySink& sink);
-  // Those that a Redis had when it was opened.
-  Outcome give_libraries(const KeySink& sink) const;
+  // The scripts and libraries of a daemon, or the libraries that a Redis had when it was opened.
+  Outcome give_code(const KeySink& sink);
+  // The databases that may have any of these keys, or have had one since they were read.
+  std::expected<std::set<uint32_t>, std::string> databases_of(const WordViews& keys);
   // Those of the keys that it does not have.
   std::expected<WordViews, std::string> absent(uint32_t database, const WordViews& keys);
 
-  // Learns of databases that have got keys. An error if slots of a Redis Cluster have moved, or if
-  // a replica is cut off from its master or has another one.
+  // Learns of databases of a Redis that have got keys. An error if slots of a Redis Cluster have
+  // moved, or if a replica is cut off from its master or has another one.
   Outcome refresh();
 
   Server server() const { return server_; }
-  const std::vector<Client*>& clients() const { return clients_; }    // one for each master
-  const std::set<uint32_t>& databases() const { return databases_; }  // of a Redis
+  const std::vector<Client*>& clients() const { return clients_; }  // one for each master
   uint64_t estimated_keys() const { return estimated_keys_; }
   // Of the processes of a Redis, and the replication id of a replica; a restart changes them.
   const std::set<std::string>& run_ids() const { return run_ids_; }
@@ -82,7 +83,8 @@ class Keyspace {
   std::vector<std::unique_ptr<Client>> owned_;
   std::map<const Client*, Dialect> dialects_;
   std::vector<RedisMaster> masters_;  // of a Redis Cluster, in the order of `clients_`
-  std::set<uint32_t> databases_;
+  std::set<uint32_t>
+      databases_;  // of a cluster of daemons: the chosen one, and those that were read
   uint64_t estimated_keys_ = 0;
   std::set<std::string> run_ids_;
   std::string replication_id_;       // empty unless it is a replica

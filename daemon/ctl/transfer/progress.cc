@@ -13,12 +13,12 @@ constexpr std::chrono::milliseconds kTerminalInterval(200);
 constexpr std::chrono::milliseconds kLogInterval(1000);
 constexpr uint64_t kProgressColumns = 30;
 
+}  // namespace
+
 bool is_drawn() {
   static const bool is_terminal = ::isatty(STDERR_FILENO) != 0;
   return is_terminal;
 }
-
-}  // namespace
 
 bool Progress::is_due() const {
   return std::chrono::steady_clock::now() - shown_at_ >=

@@ -21,6 +21,8 @@ class Progress {
   std::string shown_;
 };
 
+// Whether standard error is a terminal.
+bool is_drawn();
 // Prints a line on standard error that stays, in the place of that of a Progress.
 void print_notice(const std::string& line);
 void erase_progress();
