@@ -1,6 +1,7 @@
 #include "daemon/node/node.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 #include <variant>
 
@@ -245,6 +246,15 @@ void Node::Impl::on_info(RequestId id, InfoRequest request) {
   counts ? status_.count_keys(is_glance, is_cluster_port, std::move(tell)) : tell(std::nullopt);
 }
 
+void Node::Impl::on_sentinel_info(RequestId id, const SentinelRequest& request) {
+  InfoRequest info{.sections = request.name | std::views::split(' ') |
+                               std::ranges::to<std::vector<std::string>>()};
+  runtime_.env.describe_clients(info);
+  const std::vector<std::string> masters = sentinel_.summaries_for(request.client);
+  runtime_.reply(id, TextReply{info_text(runtime_, cluster_, time_, metrics(), started_, info,
+                                         false, std::nullopt, &masters)});
+}
+
 void Node::Impl::on_track(RequestId id, const TrackRequest& request) {
   if (!tracker_) {
     const bool is_busy = coordinator_.running() + scripts_.running() + waiters_.blocked() > 0;
@@ -263,7 +273,11 @@ bool Node::Impl::on_command(RequestId id, Request& request) {
     return true;
   }
   if (const auto* const question = std::get_if<SentinelRequest>(&request)) {
-    sentinel_.on_request(id, *question);
+    if (question->verb == SentinelRequest::Verb::kInfo) {
+      on_sentinel_info(id, *question);
+    } else {
+      sentinel_.on_request(id, *question);
+    }
     return true;
   }
   if (const auto* const track = std::get_if<TrackRequest>(&request)) {

@@ -213,6 +213,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   bool run(RequestId id, Request& request, Instant deadline);
   // Those that only clients make.
   void on_info(RequestId id, InfoRequest request);
+  void on_sentinel_info(RequestId id, const SentinelRequest& request);
   void on_track(RequestId id, const TrackRequest& request);
   void run_for_client(RequestId id, Request& request);
   // False: there were none.

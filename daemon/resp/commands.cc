@@ -114,19 +114,6 @@ std::vector<Command> all_commands() {
   return all;
 }
 
-void answer_unknown(const Arguments& arguments, Action& action) {
-  constexpr size_t kQuotedBytesMax = 128;
-  std::string text = "ERR unknown command '" + escaped(arguments[0], kQuotedBytesMax) +
-                     "', with args beginning with: ";
-  size_t quoted = 0;
-  for (size_t i = 1; i < arguments.size() && quoted < kQuotedBytesMax; ++i) {
-    const std::string argument = escaped(arguments[i], kQuotedBytesMax - quoted);
-    quoted += argument.size() + 3;
-    text += "'" + argument + "' ";
-  }
-  answer_error(text, action);
-}
-
 // EXEC with arguments ends the transaction, as in Redis: its client takes it for ended.
 void abort_exec(Connection& connection, Action& action) {
   connection.transaction = {};
@@ -265,6 +252,19 @@ void answer_error(std::string_view text, Action& action) {
 void answer_refusal(std::string_view text, Action& action) {
   answer_error(text, action);
   action.is_refused = true;
+}
+
+void answer_unknown(const Arguments& arguments, Action& action) {
+  constexpr size_t kQuotedBytesMax = 128;
+  std::string text = "ERR unknown command '" + escaped(arguments[0], kQuotedBytesMax) +
+                     "', with args beginning with: ";
+  size_t quoted = 0;
+  for (size_t i = 1; i < arguments.size() && quoted < kQuotedBytesMax; ++i) {
+    const std::string argument = escaped(arguments[i], kQuotedBytesMax - quoted);
+    quoted += argument.size() + 3;
+    text += "'" + argument + "' ";
+  }
+  answer_error(text, action);
 }
 
 void answer_wrong_arity(std::string_view command, Action& action) {

@@ -1,5 +1,6 @@
 // Stories of clients that find their daemon as through a Redis Sentinel.
 #include <map>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -21,8 +22,8 @@ Address client_address(uint32_t c) {
 std::string words_of(size_t i) {
   return "10.0.0." + std::to_string(i + 1) + " 7001";
 }
-std::string switch_of(size_t from, size_t to) {
-  return "torc " + words_of(from) + " " + words_of(to) + ";";
+std::string switch_of(size_t from, size_t to, const std::string& master = "torc") {
+  return master + " " + words_of(from) + " " + words_of(to) + ";";
 }
 node::SubscribeRequest subscription(uint32_t c) {
   return {node::SubscribeRequest::Verb::kAdd,
@@ -37,16 +38,23 @@ struct SentinelStory : MoveStory {
   SentinelStory(size_t nodes, uint64_t seed) : MoveStory(nodes, seed) {
     on_message = [this](size_t i, uint32_t c, const node::MessageReply& message) {
       const bool switches = message.publication->channel() == node::kSwitchChannel;
-      (switches ? switched : hinted)[{i, c}] += message.publication->payload() + ";";
+      const std::string& payload = message.publication->payload();
+      if (switches && payload.starts_with("torc-")) {
+        announced[{i, c}][payload.substr(0, payload.find(' '))] += payload + ";";
+      } else {
+        (switches ? switched : hinted)[{i, c}] += payload + ";";
+      }
     };
     form();
     run_for(seconds(1));
   }
 
   // The node that node i names to client c.
-  size_t named(size_t i, uint32_t c) {
+  size_t named(size_t i, uint32_t c, const std::string& master = "torc",
+               uint32_t connection = 999) {
     const auto reply = call(
-        i, node::SentinelRequest{node::SentinelRequest::Verb::kAddress, "torc", client_address(c)});
+        i, node::SentinelRequest{node::SentinelRequest::Verb::kAddress, master, client_address(c)},
+        connection);
     const std::string& text = std::get<node::TextReply>(reply.value()).text;
     return text == "*-1\r\n" ? kNone : std::stoul(text.substr(text.rfind('.') + 1)) - 1;
   }
@@ -57,6 +65,20 @@ struct SentinelStory : MoveStory {
     FAIL("it is named to no client");
     return 0;
   }
+  std::string master_at(size_t daemon, size_t asked) {
+    for (int number = 1; number <= 16; ++number) {
+      const std::string master = "torc-" + std::to_string(number);
+      if (named(asked, 1, master) == daemon) return master;
+    }
+    FAIL("it is named for no master");
+    return "";
+  }
+  // As Jedis does with each Sentinel. Returns the answer.
+  size_t ask_and_subscribe(size_t i, uint32_t c) {
+    const size_t answer = named(i, c, "torc", c);
+    subscribe(i, c);
+    return answer;
+  }
   void subscribe(size_t i, uint32_t c) { call(i, subscription(c), c); }
   // What node i has sent client c on +switch-master, within so long.
   std::string next_switch(size_t i, uint32_t c, Duration limit = seconds(10)) {
@@ -66,7 +88,9 @@ struct SentinelStory : MoveStory {
   }
 
   std::map<std::pair<size_t, uint32_t>, std::string> switched;  // by node and client
-  std::map<std::pair<size_t, uint32_t>, std::string> hinted;    // on +sdown
+  std::map<std::pair<size_t, uint32_t>, std::string> hinted;    // on other channels
+  // On +switch-master, by the name of a numbered master.
+  std::map<std::pair<size_t, uint32_t>, std::map<std::string, std::string>> announced;
 };
 
 TEST_CASE("sentinel: when a daemon falls silent its clients are moved, and no others") {
@@ -234,6 +258,159 @@ TEST_CASE("sentinel: a silent member holds up no subscriber, and costs none its 
   CHECK(!story.hinted.contains({0, 300}));
   CHECK(story.run_until([&] { return story.hinted.contains({0, 300}); }, seconds(2)));
   CHECK(is_answered);
+}
+
+TEST_CASE("sentinel: a subscriber that asks each Sentinel is told when a returned daemon dies") {
+  SentinelStory story(3, 1);
+  const uint32_t c = story.client_of(1);
+  for (const size_t i : {0U, 2U}) CHECK(story.ask_and_subscribe(i, c) == 1);
+  story.crash(1);
+  story.run_for(seconds(10));
+  const size_t second = story.named(0, c);
+  for (const size_t i : {0U, 2U}) CHECK(story.next_switch(i, c) == switch_of(1, second));
+
+  // It connects to that Sentinel again, and goes where it says. The others do not see that.
+  story.start(1);
+  story.settle();
+  story.run_for(seconds(5));
+  CHECK(story.ask_and_subscribe(1, c) == 1);
+  story.run_for(seconds(3));
+  CHECK(story.switched.empty());
+  story.crash(1);
+  for (const size_t i : {0U, 2U}) CHECK(story.next_switch(i, c) == switch_of(1, second));
+}
+
+TEST_CASE("sentinel: a subscriber that has asked in vain is told the first answer") {
+  SentinelStory story(3, 1);
+  const uint32_t c = story.client_of(2);
+  const std::string master = story.master_at(2, 0);
+  for (const size_t i : {1U, 2U}) story.crash(i);
+  story.run_for(seconds(20));
+  CHECK(story.ask_and_subscribe(0, c) == kNone);
+  story.subscribe(0, 200);
+  story.start(1);
+  const std::string told = story.next_switch(0, c, seconds(30));
+  const size_t daemon = story.named(0, c);
+  CHECK(told == switch_of(daemon, daemon));
+  const size_t shared = story.named(0, c, master);
+  CHECK(story.announced[{0, c}][master] == switch_of(shared, shared, master));
+
+  // One that has not asked here has its daemon from another Sentinel.
+  CHECK_FALSE(story.switched.contains({0, 200}));
+  CHECK_FALSE(story.announced.contains({0, 200}));
+}
+
+TEST_CASE("sentinel: the clients of a numbered master move together, and back after a return") {
+  SentinelStory story(5, 2);
+  std::map<std::string, size_t> daemons;
+  for (int number = 1; number <= 16; ++number) {
+    const std::string master = "torc-" + std::to_string(number);
+    daemons[master] = story.named(0, 1, master);
+    for (uint32_t i = 0; i < 5; ++i) CHECK(story.named(i, 1 + i, master) == daemons[master]);
+  }
+  const size_t lost = daemons["torc-1"];
+  for (uint32_t i = 0; i < 5; ++i) {
+    if (i != lost) story.subscribe(i, 1 + i);
+  }
+  story.crash(lost);
+  story.run_for(seconds(15));
+  std::map<std::string, std::string> away;
+  std::map<std::string, std::string> back;
+  for (const auto& [master, daemon] : daemons) {
+    const size_t next = story.named((lost + 1) % 5, 1, master);
+    CHECK((next != daemon) == (daemon == lost));
+    if (daemon != lost) continue;
+    away[master] = switch_of(lost, next, master);
+    back[master] = switch_of(next, lost, master);
+  }
+  const auto all_have_heard = [&](const std::map<std::string, std::string>& messages) {
+    CHECK(story.announced.size() == 4);
+    for (const auto& [subscriber, heard] : std::exchange(story.announced, {}))
+      CHECK(heard == messages);
+  };
+  all_have_heard(away);
+
+  story.start(lost);
+  story.settle();
+  story.run_for(seconds(10));
+  all_have_heard(back);
+  for (uint32_t i = 0; i < 5; ++i) CHECK(story.named(i, 9, "torc-1") == lost);
+}
+
+TEST_CASE("sentinel: a short silence moves a numbered master's clients only if some have left") {
+  SentinelStory story(3, 1);
+  const std::string master = story.master_at(1, 0);
+  for (const size_t i : {0U, 2U}) story.subscribe(i, 1);
+  story.node(1).pause();
+  size_t stand_in = 1;
+  for (int i = 0; i < 100 && stand_in == 1; ++i) {
+    story.run_for(milliseconds(100));
+    stand_in = story.named(0, 1, master);
+  }
+  REQUIRE(story.node(0).metrics().members_suspect == 1);
+  CHECK(story.announced.empty());
+
+  // Only node 0 has sent a client to the stand-in, and only for this master.
+  story.node(1).resume();
+  story.run_for(seconds(10));
+  CHECK(story.announced.size() == 1);
+  CHECK(story.announced[{0, 1}].size() == 1);
+  CHECK(story.announced[{0, 1}][master] == switch_of(stand_in, 1, master));
+}
+
+TEST_CASE("sentinel: a numbered master passes on once, when its member begins to leave") {
+  SentinelStory story(4, 1);
+  const std::string master = story.master_at(3, 1);
+  story.subscribe(0, 1);
+  story.pause_moves(0, true);
+  story.may_be_removed(3);
+  story.change(0, {.leaves = {"n4"}});
+  story.run_for(seconds(2));
+  const std::string told = story.announced[{0, 1}][master];
+  CHECK(told == switch_of(3, story.named(1, 1, master), master));
+  story.pause_moves(0, false);
+  story.run_for(seconds(60));
+  CHECK(story.announced[{0, 1}][master] == told);
+}
+
+TEST_CASE("sentinel: +sdown and -sdown are sent for a numbered master where it was asked for") {
+  SentinelStory story(3, 1);
+  const std::string master = story.master_at(1, 0);
+  const uint32_t c = story.client_of(0);
+  for (const size_t i : {0U, 2U}) {
+    node::SubscribeRequest request = subscription(c);
+    request.names = {"+sdown", "-sdown"};
+    story.call(i, request, c);
+  }
+  const std::string words = "master " + master + " " + words_of(1) + ";";
+  story.crash(1);
+  story.run_for(seconds(10));
+  CHECK(story.hinted[{0, c}] == words);
+  story.start(1);
+  story.settle();
+  story.run_for(seconds(5));
+  CHECK(story.hinted[{0, c}] == words + words);
+  CHECK_FALSE(story.hinted.contains({2, c}));
+}
+
+TEST_CASE("sentinel: a subscriber at the Sentinel port hears the Sentinel, and no publisher") {
+  SentinelStory story(3, 1);
+  const uint32_t c = story.client_of(1);
+  node::SubscribeRequest request = subscription(c);
+  request.kind = node::TopicKind::kPattern;
+  request.names = {"*"};
+  request.is_sentinel_port = true;
+  story.call(0, request, c);
+  story.run_for(seconds(1));
+  auto publication = std::make_shared<pb::Publication>();
+  publication->set_channel("news");
+  for (const size_t i : {0U, 2U}) {
+    const auto receivers = story.call(i, node::PublishRequest{publication});
+    CHECK(std::get<node::IntegerReply>(receivers.value()).value == 0);
+  }
+  story.crash(1);
+  CHECK_FALSE(story.next_switch(0, c).empty());
+  CHECK(story.hinted[{0, c}] == "master torc " + words_of(1) + ";");
 }
 
 }  // namespace

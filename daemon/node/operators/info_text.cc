@@ -19,6 +19,12 @@ bool is_wanted(const std::vector<std::string>& wanted, std::string_view section,
   return (wanted.empty() && is_default) || std::ranges::any_of(wanted, means_it);
 }
 
+bool has_section(bool is_sentinel, std::string_view section) {
+  if (section == "sentinel") return is_sentinel;
+  return !is_sentinel || section == "server" || section == "clients" || section == "stats" ||
+         section == "cpu";
+}
+
 // Like 1.50M.
 std::string human_bytes(uint64_t bytes) {
   if (bytes < 1024) return std::to_string(bytes) + "B";
@@ -35,12 +41,13 @@ std::string seconds_of(uint64_t us) {
 // Writes the sections that are wanted, with a blank line between them.
 class InfoWriter {
  public:
-  explicit InfoWriter(const std::vector<std::string>& wanted) : wanted_(wanted) {}
+  InfoWriter(const std::vector<std::string>& wanted, bool is_sentinel)
+      : wanted_(wanted), is_sentinel_(is_sentinel) {}
 
   void section(std::string_view name, bool is_default = true) {
     std::string small(name);
     for (char& c : small) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-    shown_ = is_wanted(wanted_, small, is_default);
+    shown_ = has_section(is_sentinel_, small) && is_wanted(wanted_, small, is_default);
     if (!shown_) return;
     text_ += text_.empty() ? "# " : "\r\n# ";
     text_ += name;
@@ -69,9 +76,21 @@ class InfoWriter {
 
  private:
   const std::vector<std::string>& wanted_;
+  bool is_sentinel_;
   bool shown_ = true;
   std::string text_;
 };
+
+void write_sentinel_section(const std::vector<std::string>& masters, InfoWriter& out) {
+  out.section("Sentinel");
+  out.field("sentinel_masters", masters.size());
+  out.field("sentinel_tilt", 0);
+  out.field("sentinel_tilt_since_seconds", -1);
+  out.field("sentinel_running_scripts", 0);
+  out.field("sentinel_scripts_queue_length", 0);
+  out.field("sentinel_simulate_failure_flags", 0);
+  for (size_t i = 0; i < masters.size(); ++i) out.field("master" + std::to_string(i), masters[i]);
+}
 
 }  // namespace
 
@@ -85,20 +104,23 @@ bool names_keys(const InfoRequest& request) {
 
 std::string info_text(const Runtime& runtime, const ClusterState& cluster, const TimeState& time,
                       const NodeMetrics& metrics, Instant started, const InfoRequest& request,
-                      bool is_loading, const std::optional<storage::KeyTally>& keys) {
+                      bool is_loading, const std::optional<storage::KeyTally>& keys,
+                      const std::vector<std::string>* masters) {
   const auto uptime =
       std::chrono::duration_cast<std::chrono::seconds>(runtime.now.at - started).count();
   const ClusterView* view = cluster.view.get();
-  InfoWriter out(request.sections);
+  const bool is_sentinel = masters != nullptr;
+  InfoWriter out(request.sections, is_sentinel);
 
   out.section("Server");
   out.field("redis_version", "7.2.4");  // as Valkey says
-  out.field("redis_mode", request.is_redis_cluster ? "cluster" : "standalone");
+  const char* const mode = request.is_redis_cluster ? "cluster" : "standalone";
+  out.field("redis_mode", is_sentinel ? "sentinel" : mode);
   out.field("arch_bits", 8 * sizeof(void*));
   out.field("torc_version", runtime.config.version);
   out.field("process_id", request.process_id);
   out.field("run_id", cluster.self.to_string() + hex(runtime.disk_mark.start));  // of this start
-  out.field("tcp_port", runtime.config.client.port);
+  out.field("tcp_port", is_sentinel ? runtime.config.sentinel_port : runtime.config.client.port);
   out.field("server_time_usec", time.best_time_ms() * 1000);
   out.field("uptime_in_seconds", uptime);
   out.field("uptime_in_days", uptime / 86'400);
@@ -187,6 +209,8 @@ std::string info_text(const Runtime& runtime, const ClusterState& cluster, const
   out.field("torc_members_dead", metrics.members_dead);
   out.field("torc_members_out", metrics.members_out);
   out.field("torc_alarms", metrics.alarms);
+
+  if (is_sentinel) write_sentinel_section(*masters, out);
 
   out.section("Keyspace");
   for (Database database = 0; keys && database < kDatabases; ++database) {

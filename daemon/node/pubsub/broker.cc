@@ -55,6 +55,7 @@ void Broker::on_subscribe(RequestId id, const SubscribeRequest& request) {
 
   if (adds) warn_of_key_events(request);
   if (adds) subscribers_[connection].is_cluster_port = request.is_cluster_port;
+  if (request.is_sentinel_port) subscribers_[connection].is_sentinel_port = true;
   SubscribeReply reply;
   for (const std::string& name : request.names) {
     adds ? add(connection, topic_of(request.kind, name))
@@ -75,12 +76,13 @@ void Broker::on_subscribe(RequestId id, const SubscribeRequest& request) {
   if (reply.subscriptions.all() == 0) subscribers_.erase(connection);
   interests_.spread();
   // No other member publishes on the channels of a Sentinel, so none has to know first.
-  if (adds && !std::ranges::all_of(request.names, is_sentinel_channel)) {
+  if (adds && !request.is_sentinel_port &&
+      !std::ranges::all_of(request.names, is_sentinel_channel)) {
     subscribing_.push_back({id, interests_.version(), std::move(reply)});
   } else if (request.verb != kClose) {
     answer_subscriber(id, std::move(reply));
   }
-  if (on_subscriber_changed) on_subscriber_changed(connection, request.client);
+  if (on_subscriber_changed) on_subscriber_changed(connection, request);
 }
 
 // The subscription stands, as at a Redis whose notifications are off.
@@ -103,6 +105,8 @@ void Broker::add(uint32_t connection, const std::string& topic) {
   subscriber.unconfirmed.insert(topic);
   ++subscriber.counts.of(kind_of_topic(topic));
   bytes_ += cost_of(topic);
+  if (subscriber.is_sentinel_port)
+    return sentinel_port_topics_.set(topic, sentinel_port_topics_.count(topic) + 1);
   listeners_[topic].insert(connection);
   interests_.set(topic, interests_.own().count(topic) + 1);
   if (may_match_key_events(topic) && key_event_listeners_++ == 0) {
@@ -116,6 +120,8 @@ void Broker::remove(uint32_t connection, const std::string& topic) {
   if (subscriber.topics.erase(topic) == 0) return;
   --subscriber.counts.of(kind_of_topic(topic));
   bytes_ -= cost_of(topic);
+  if (subscriber.is_sentinel_port)
+    return sentinel_port_topics_.set(topic, sentinel_port_topics_.count(topic) - 1);
   const auto listeners = listeners_.find(topic);
   listeners->second.erase(connection);
   if (listeners->second.empty()) listeners_.erase(listeners);
@@ -211,8 +217,12 @@ bool Broker::listens(uint32_t connection, std::string_view channel) const {
 std::vector<MessageReply> Broker::messages_for(
     uint32_t connection, const std::shared_ptr<const pb::Publication>& publication) const {
   std::vector<MessageReply> messages;
-  interests_.own().match(*publication, [&](const std::string& topic, uint32_t) {
-    if (!listeners_.at(topic).contains(connection)) return;
+  const auto found = subscribers_.find(connection);
+  if (found == subscribers_.end()) return messages;
+  const Subscriber& subscriber = found->second;
+  const Topics& topics = subscriber.is_sentinel_port ? sentinel_port_topics_ : interests_.own();
+  topics.match(*publication, [&](const std::string& topic, uint32_t) {
+    if (!subscriber.topics.contains(topic)) return;
     messages.push_back({publication});
     if (is_topic_of(TopicKind::kPattern, topic)) messages.back().pattern = topic.substr(1);
   });

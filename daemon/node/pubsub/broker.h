@@ -38,8 +38,8 @@ class Broker {
   // To one of them, if it listens there. While its SUBSCRIBE waits, the message waits too.
   void tell(uint32_t connection, std::string_view channel, std::string payload);
   bool listens(uint32_t connection, std::string_view channel) const;
-  // Called when the subscriptions of a connection have changed, with SubscribeRequest::client.
-  std::function<void(uint32_t connection, const Address& client)> on_subscriber_changed;
+  // Called when the subscriptions of a connection have changed.
+  std::function<void(uint32_t connection, const SubscribeRequest& request)> on_subscriber_changed;
 
   void on_message(pb::Envelope& message);
   void on_view_changed() { interests_.on_view_changed(); }
@@ -77,6 +77,8 @@ class Broker {
     std::set<std::string> unconfirmed{};
     std::vector<MessageReply> held{};  // by tell(), until that answer
     bool is_cluster_port = false;      // it is only notified of the keys in this daemon's slots
+    // Such a subscriber gets only what tell() sends, and no other member hears of it.
+    bool is_sentinel_port = false;
   };
 
   static size_t cost_of(const std::string& topic);
@@ -102,6 +104,7 @@ class Broker {
   Outboxes outboxes_{runtime_, cluster_, interests_};
   std::map<uint32_t, Subscriber> subscribers_;           // by connection
   std::map<std::string, std::set<uint32_t>> listeners_;  // by topic
+  Topics sentinel_port_topics_;
   size_t bytes_ = 0;
   uint32_t key_event_listeners_ = 0;
   uint64_t key_events_wanted_at_ = 0;  // a version of the Interests

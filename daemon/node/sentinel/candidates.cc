@@ -18,12 +18,20 @@ std::string ip_text_of(const Address& address) {
 }
 
 // The lowest is the best. It goes by the name, which a member's replacement inherits.
-auto order_for(const Address& client) {
-  const uint64_t seed = XXH3_64bits(client.ip.data(), client.ip.size());
+auto order_by(uint64_t seed) {
   return [seed](const Candidate& one) {
     return std::tuple(!one.serves, one.is_silent, one.is_marginal, one.is_private,
                       XXH3_64bits_withSeed(one.name.data(), one.name.size(), seed), one.id.value);
   };
+}
+
+uint64_t seed_of(const Address& client) {
+  return XXH3_64bits(client.ip.data(), client.ip.size());
+}
+
+const Candidate* choose_by(uint64_t seed, std::span<const Candidate> candidates) {
+  const auto best = std::ranges::min_element(candidates, {}, order_by(seed));
+  return best != candidates.end() && best->serves ? &*best : nullptr;
 }
 
 }  // namespace
@@ -37,6 +45,7 @@ std::optional<Candidate> candidate_of(const ClusterState& cluster, NodeId member
                    .name = named->name(),
                    .host = heard->client_host.empty() ? ip_text_of(client) : heard->client_host,
                    .port = client.port,
+                   .sentinel_port = heard->sentinel_port,
                    .serves = membership::is_live(heard->liveness) && !heard->is_unready,
                    .is_silent = heard->liveness == membership::Liveness::kSuspect &&
                                 now - heard->since >= kSuspectPatience,
@@ -54,12 +63,16 @@ std::vector<Candidate> candidates_of(const ClusterState& cluster, Instant now) {
 }
 
 void rank_for(const Address& client, std::span<Candidate> candidates) {
-  std::ranges::sort(candidates, {}, order_for(client));
+  std::ranges::sort(candidates, {}, order_by(seed_of(client)));
 }
 
 const Candidate* choose_for(const Address& client, std::span<const Candidate> candidates) {
-  const auto best = std::ranges::min_element(candidates, {}, order_for(client));
-  return best != candidates.end() && best->serves ? &*best : nullptr;
+  return choose_by(seed_of(client), candidates);
+}
+
+const Candidate* choose_for_number(uint32_t number, std::span<const Candidate> candidates) {
+  const std::string digits = std::to_string(number);
+  return choose_by(XXH3_64bits(digits.data(), digits.size()), candidates);
 }
 
 }  // namespace torc::node

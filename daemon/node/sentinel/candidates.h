@@ -21,7 +21,8 @@ struct Candidate {
   std::string name{};
   std::string host{};  // as clients call it: a name, or an IP address without brackets
   uint16_t port = 0;
-  bool serves = false;  // it is live, and says that it is ready
+  uint16_t sentinel_port = 0;  // 0: it has none, or that is unknown
+  bool serves = false;         // it is live, and says that it is ready
   // One of these is chosen only if no other serves. It keeps the clients that it has.
   bool is_silent = false;    // a suspect for kSuspectPatience
   bool is_marginal = false;  // it joins, leaves, is out, or has weight 0
@@ -39,5 +40,7 @@ std::vector<Candidate> candidates_of(const ClusterState& cluster, Instant now);
 void rank_for(const Address& client, std::span<Candidate> candidates);
 // The first of that order; null unless it serves.
 const Candidate* choose_for(const Address& client, std::span<const Candidate> candidates);
+// The same for all clients of the numbered master, such as 1 for `torc-1`.
+const Candidate* choose_for_number(uint32_t number, std::span<const Candidate> candidates);
 
 }  // namespace torc::node

@@ -188,7 +188,8 @@ void hello(const Arguments& arguments, Connection& connection, Action& action) {
   }
 
   ReplyWriter writer(action.answer, protocol);
-  writer.map(7);
+  const bool is_sentinel = connection.info.port == Port::kSentinel;
+  writer.map(is_sentinel ? 6 : 7);
   writer.bulk("server");
   writer.bulk("torc");
   writer.bulk("version");
@@ -199,9 +200,13 @@ void hello(const Arguments& arguments, Connection& connection, Action& action) {
   writer.bulk("id");
   writer.integer(static_cast<int64_t>(connection.info.client_id()));
   writer.bulk("mode");
-  writer.bulk(connection.info.cluster ? "cluster" : "standalone");
-  writer.bulk("role");
-  writer.bulk("master");
+  if (is_sentinel) {
+    writer.bulk("sentinel");
+  } else {
+    writer.bulk(connection.info.cluster ? "cluster" : "standalone");
+    writer.bulk("role");
+    writer.bulk("master");
+  }
   writer.bulk("modules");
   writer.array(0);
 }

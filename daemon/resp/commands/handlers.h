@@ -19,6 +19,7 @@ struct Command;
 void answer_error(std::string_view text, Action& action);
 // As in Action::is_refused.
 void answer_refusal(std::string_view text, Action& action);
+void answer_unknown(const Arguments& arguments, Action& action);
 void answer_ok(const Connection& connection, Action& action);
 // `command` in small letters; of a subcommand "command|subcommand".
 void answer_wrong_arity(std::string_view command, Action& action);
@@ -174,6 +175,8 @@ std::optional<node::Level> level_option(const Arguments& arguments, size_t from,
 // MOVED.
 bool redirects(const Command& command, const Arguments& arguments, Connection& connection,
                Action& action);
+// Whether the port has the command. That of the Sentinel has few.
+bool is_offered(const Command& command, Port port);
 // For each command at the Sentinel port; `command` is null if it is unknown. True: the action is
 // filled in. False: the command runs as at the client port.
 bool answer_as_sentinel(const Command* command, const Arguments& arguments, Connection& connection,

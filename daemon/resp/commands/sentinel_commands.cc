@@ -21,8 +21,11 @@ constexpr auto kSentinelQuestions = [] {
   using enum node::SentinelRequest::Verb;
   return std::to_array<SentinelQuestion>({
       {"GET-MASTER-ADDR-BY-NAME", kAddress, true, "The host and port of the daemon to use."},
+      {"GET-PRIMARY-ADDR-BY-NAME", kAddress, true, "The same."},
       {"MASTER", kMaster, true, "Describes that daemon."},
-      {"MASTERS", kMasters, false, "The same as a list, with the name."},
+      {"PRIMARY", kMaster, true, "The same."},
+      {"MASTERS", kMasters, false, "Lists all names, and describes the daemon of each."},
+      {"PRIMARIES", kMasters, false, "The same."},
       {"SENTINELS", kSentinels, true, "Other daemons that can be asked."},
       {"REPLICAS", kReplicas, true, "An empty list: every daemon is a master."},
       {"SLAVES", kReplicas, true, "The same."},
@@ -45,7 +48,8 @@ std::string sentinel_refusal(std::string_view word) {
     return std::ranges::any_of(words, [&](std::string_view one) { return equals_word(word, one); });
   };
   const std::string quoted = "'" + escaped(word, 64) + "'";
-  if (is_among({"FAILOVER", "SIMULATE-FAILURE", "IS-MASTER-DOWN-BY-ADDR"}))
+  if (is_among(
+          {"FAILOVER", "SIMULATE-FAILURE", "IS-MASTER-DOWN-BY-ADDR", "IS-PRIMARY-DOWN-BY-ADDR"}))
     return "ERR " + quoted + " is for electing a master, and every daemon of torc is one: " +
            "stop a daemon to move its clients";
   if (is_among({"MONITOR", "REMOVE", "RESET", "SET", "CONFIG", "FLUSHCONFIG"}))
@@ -60,10 +64,23 @@ Address client_of(const Connection& connection) {
   return Address::parse(connection.info.remote).value_or(Address());
 }
 
+bool is_offered(const Command& command, Port port) {
+  // Those of Valkey's Sentinel, but for SHUTDOWN, which torc has at no port.
+  constexpr auto kSentinelCommands = std::to_array<std::string_view>(
+      {"ACL", "AUTH", "CLIENT", "COMMAND", "HELLO", "INFO", "PING", "PSUBSCRIBE", "PUBLISH",
+       "PUNSUBSCRIBE", "ROLE", "SENTINEL", "SUBSCRIBE", "UNSUBSCRIBE"});
+  return port != Port::kSentinel || std::ranges::contains(kSentinelCommands, command.name);
+}
+
 bool answer_as_sentinel(const Command* command, const Arguments& arguments,
                         Connection& /*connection*/, Action& action) {
-  if (command != nullptr && !command->has_keys() && !command->writes()) return false;
-  answer_error("ERR unknown command '" + escaped(arguments[0], 64) + "'", action);
+  if (command == nullptr || !is_offered(*command, Port::kSentinel)) {
+    action.command = 0;
+    answer_unknown(arguments, action);
+    return true;
+  }
+  if (!command->publishes() || !command->takes(arguments.size())) return false;
+  answer_error("ERR Only HELLO messages are accepted by Sentinel instances.", action);
   return true;
 }
 
@@ -87,6 +104,11 @@ void sentinel(const Arguments& arguments, Connection& connection, Action& action
 }
 
 void role(const Arguments& /*arguments*/, Connection& connection, Action& action) {
+  if (connection.info.port == Port::kSentinel) {
+    return request(node::SentinelRequest{.verb = node::SentinelRequest::Verb::kRole,
+                                         .protocol = connection.protocol},
+                   Rendering::kReply, action);
+  }
   ReplyWriter writer(action.answer, connection.protocol);
   writer.array(3);
   writer.bulk("master");

@@ -1,5 +1,6 @@
 // The commands about the daemon.
 #include <algorithm>
+#include <ranges>
 #include <string>
 #include <utility>
 #include <vector>
@@ -125,10 +126,24 @@ void write_key_specs(const Command& command, ReplyWriter& writer) {
   }
 }
 
+// The commands that a client is told of at its port.
+std::vector<const Command*> commands_at(Port port) {
+  std::vector<const Command*> offered;
+  for (const Command& each : commands()) {
+    if (is_offered(each, port)) offered.push_back(&each);
+  }
+  return offered;
+}
+
+const Command* find_command_at(Port port, std::string_view name) {
+  const Command* const command = find_command(name);
+  return command != nullptr && is_offered(*command, port) ? command : nullptr;
+}
+
 // COMMAND GETKEYS, by which cluster clients route a command whose keys are counted.
-void answer_keys(const Arguments& arguments, ReplyWriter& writer, Action& action) {
+void answer_keys(const Arguments& arguments, Port port, ReplyWriter& writer, Action& action) {
   if (arguments.size() < 3) return answer_wrong_arity("command|getkeys", action);
-  const Command* const command = find_command(arguments[2]);
+  const Command* const command = find_command_at(port, arguments[2]);
   if (command == nullptr) return answer_error("ERR Invalid command specified", action);
   if (!command->has_keys()) return answer_error("ERR The command has no key arguments", action);
   const Arguments words = arguments.from(2);
@@ -164,21 +179,21 @@ void write_docs(const Command& command, ReplyWriter& writer) {
   writer.bulk(command.name.starts_with("TORC.") ? "torc" : "generic");
 }
 
-void answer_docs(const Arguments& arguments, ReplyWriter& writer) {
+void answer_docs(const Arguments& arguments, Port port, ReplyWriter& writer) {
   std::vector<const Command*> wanted;
-  for (const Command& each : commands()) {
+  for (const Command* const each : commands_at(port)) {
     bool named = arguments.size() == 2;
     for (size_t i = 2; i < arguments.size() && !named; ++i) {
-      named = equals_word(arguments[i], each.name);
+      named = equals_word(arguments[i], each->name);
     }
-    if (named) wanted.push_back(&each);
+    if (named) wanted.push_back(each);
   }
   writer.map(wanted.size());
   for (const Command* command : wanted) write_docs(*command, writer);
 }
 
 // COMMAND LIST [FILTERBY MODULE name | ACLCAT category | PATTERN pattern]
-void answer_names(const Arguments& arguments, ReplyWriter& writer, Action& action) {
+void answer_names(const Arguments& arguments, Port port, ReplyWriter& writer, Action& action) {
   const bool is_filtered = arguments.size() == 5 && equals_word(arguments[2], "FILTERBY") &&
                            arguments[4].size() <= node::kPatternBytesMax;
   const std::string by = is_filtered ? lower_case(arguments[3]) : "";
@@ -187,9 +202,9 @@ void answer_names(const Arguments& arguments, ReplyWriter& writer, Action& actio
   const std::string wanted = is_filtered ? lower_case(arguments[4]) : "*";
   const node::Glob pattern(wanted);
   std::vector<std::string> names;
-  for (const Command& each : commands()) {
-    std::string name = lower_case(each.name);
-    if (by == "aclcat" ? (categories_of(each) + " ").contains("@" + wanted + " ")
+  for (const Command* const each : commands_at(port)) {
+    std::string name = lower_case(each->name);
+    if (by == "aclcat" ? (categories_of(*each) + " ").contains("@" + wanted + " ")
                        : by != "module" && pattern.matches(name))
       names.push_back(std::move(name));
   }
@@ -197,9 +212,10 @@ void answer_names(const Arguments& arguments, ReplyWriter& writer, Action& actio
   for (const std::string& name : names) writer.bulk(name);
 }
 
-void write_commands(ReplyWriter& writer) {
-  writer.array(commands().size());
-  for (const Command& command : commands()) write_command(command, writer);
+void write_commands(Port port, ReplyWriter& writer) {
+  const std::vector<const Command*> offered = commands_at(port);
+  writer.array(offered.size());
+  for (const Command* const command : offered) write_command(*command, writer);
 }
 
 }  // namespace
@@ -208,27 +224,28 @@ namespace handlers {
 
 void command(const Arguments& arguments, Connection& connection, Action& action) {
   ReplyWriter writer(action.answer, connection.protocol);
-  if (arguments.size() == 1) return write_commands(writer);
+  const Port port = connection.info.port;
+  if (arguments.size() == 1) return write_commands(port, writer);
   const std::string_view what = arguments[1];
   if (equals_word(what, "COUNT")) {
     if (arguments.size() > 2) return answer_wrong_arity("command|count", action);
-    return writer.integer(static_cast<int64_t>(commands().size()));
+    return writer.integer(static_cast<int64_t>(commands_at(port).size()));
   }
-  if (equals_word(what, "GETKEYS")) return answer_keys(arguments, writer, action);
-  if (equals_word(what, "DOCS")) return answer_docs(arguments, writer);
-  if (equals_word(what, "LIST")) return answer_names(arguments, writer, action);
+  if (equals_word(what, "GETKEYS")) return answer_keys(arguments, port, writer, action);
+  if (equals_word(what, "DOCS")) return answer_docs(arguments, port, writer);
+  if (equals_word(what, "LIST")) return answer_names(arguments, port, writer, action);
   if (!equals_word(what, "INFO")) {
     return answer_refusal("ERR unknown subcommand '" + escaped(what, 64) +
                               "': torc knows COMMAND COUNT DOCS GETKEYS INFO LIST",
                           action);
   }
-  if (arguments.size() == 2) return write_commands(writer);
+  if (arguments.size() == 2) return write_commands(port, writer);
   if (arguments.size() - 2 > commands().size()) {
     return answer_error("ERR COMMAND INFO was asked about more commands than there are", action);
   }
   writer.array(arguments.size() - 2);
   for (size_t i = 2; i < arguments.size(); ++i) {
-    if (const Command* found = find_command(arguments[i])) {
+    if (const Command* found = find_command_at(port, arguments[i])) {
       write_command(*found, writer);
     } else {
       writer.null_array();
@@ -287,7 +304,14 @@ void info(const Arguments& arguments, Connection& connection, Action& action) {
   }
   action.kind = Action::Kind::kRequest;
   action.rendering = Rendering::kVerbatim;
-  action.request = std::move(request);
+  if (connection.info.port == Port::kSentinel) {
+    action.request = node::SentinelRequest{
+        .verb = node::SentinelRequest::Verb::kInfo,
+        .name = request.sections | std::views::join_with(' ') | std::ranges::to<std::string>(),
+        .client = client_of(connection)};
+  } else {
+    action.request = std::move(request);
+  }
 }
 
 void time(const Arguments&, Connection&, Action& action) {

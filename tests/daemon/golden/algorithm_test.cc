@@ -111,6 +111,10 @@ TEST_CASE("golden results: the daemon to which a Sentinel sends a client") {
     chosen +=
         node::choose_for(*Address::parse(std::format("10.0.0.{}:50000", i)), candidates)->name;
   CHECK(chosen == "313224314351432245231551");
+  std::string numbered;
+  for (uint32_t number = 1; number <= 16; ++number)
+    numbered += node::choose_for_number(number, candidates)->name;
+  CHECK(numbered == "1215435233145421");
 }
 
 TEST_CASE("golden results: the durations that other daemons rely on") {

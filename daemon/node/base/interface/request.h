@@ -309,7 +309,7 @@ constexpr std::string_view kMembersChannel = "__torc__:members";
 // And there, as a Sentinel, that their daemon has gone (sentinel/README.md).
 constexpr std::string_view kSwitchChannel = "+switch-master";
 constexpr std::string_view kDownChannel = "+sdown";
-// Libraries subscribe to the others in the same command. Nothing is sent there.
+// Libraries subscribe to the others in the same command. Of those, only -sdown is used.
 inline bool is_sentinel_channel(std::string_view channel) {
   constexpr auto kChannels = std::to_array<std::string_view>(
       {kSwitchChannel, kDownChannel, "-sdown", "+odown", "-odown", "+reboot", "+sentinel", "+slave",
@@ -375,8 +375,10 @@ struct SentinelRequest {
     kSentinels,
     kCheckQuorum,
     kMyId,
+    kRole,  // ROLE at the Sentinel port
+    kInfo,  // INFO there, answered by its text
   } verb;
-  std::string name{};  // of the master; kMasters and kMyId have none
+  std::string name{};  // of the master, if the verb has one; of kInfo the sections, between blanks
   Address client{};    // where the connection comes from
   Protocol protocol = Protocol::kResp2;
   bool is_sentinel_port = false;

@@ -74,7 +74,12 @@ TEST_CASE("sentinel: the answers have the forms of Redis") {
   const std::string master = said({kMaster, "torc"}, three);
   CHECK(master.starts_with("*20\r\n$4\r\nname\r\n$4\r\ntorc\r\n$2\r\nip\r\n$5\r\nn1.db\r\n"));
   CHECK(master.contains("num-other-sentinels\r\n$1\r\n2\r\n"));
-  CHECK(said({kMasters}, three) == "*1\r\n" + master);
+  std::string masters = "*17\r\n" + master;
+  for (int i = 1; i <= 16; ++i) masters += said({kMaster, "torc-" + std::to_string(i)}, three);
+  CHECK(said({kMasters}, three) == masters);
+  CHECK(masters.contains("name\r\n$7\r\ntorc-16\r\n"));
+  CHECK(said({kRole}, {})
+            .starts_with("*2\r\n$8\r\nsentinel\r\n*17\r\n$4\r\ntorc\r\n$6\r\ntorc-1\r\n"));
   CHECK(said({kMaster, "torc", {}, Protocol::kResp3}, three) == "%10" + master.substr(3));
   const std::string others = said({kSentinels, "torc"}, three);
   CHECK(others.starts_with("*2\r\n*10\r\n$4\r\nname\r\n$2\r\nn2\r\n"));
@@ -84,10 +89,22 @@ TEST_CASE("sentinel: the answers have the forms of Redis") {
   CHECK(said({kCheckQuorum, "torc"}, three) == "+OK 2 usable Sentinels\r\n");
   CHECK(said({kMyId}, three).starts_with("$40\r\n"));
 
-  CHECK(said({kAddress, "other"}, three) == "*-1\r\n");
+  for (const char* name : {"other", "torc-", "torc-0", "torc-01", "torc-17"})
+    CHECK(said({kAddress, name}, three) == "*-1\r\n");
   CHECK(said({kAddress, "other", {}, Protocol::kResp3}, three) == "_\r\n");
   for (const auto verb : {kMaster, kReplicas, kSentinels, kCheckQuorum})
     CHECK(said({verb, "other"}, three) == "error: No such master with that name");
+}
+
+TEST_CASE("sentinel: the Sentinel port lists only Sentinel ports") {
+  std::vector<Candidate> three = serving(3);
+  three[2].sentinel_port = 26379;
+  SentinelRequest request{kSentinels, "torc-2"};
+  CHECK_FALSE(said(request, three).contains("26379"));
+  request.is_sentinel_port = true;
+  const std::string others = said(request, three);
+  CHECK(others.starts_with("*1\r\n"));
+  CHECK(others.contains("n3.db\r\n$4\r\nport\r\n$5\r\n26379\r\n"));
 }
 
 TEST_CASE("sentinel: without a master the answers send libraries on to the next Sentinel") {
