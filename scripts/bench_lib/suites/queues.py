@@ -1,6 +1,6 @@
 """Blocking pops, consumer groups, Sidekiq, BullMQ, RQ and Celery, wake-ups and idle waiters.
 
-Producers and workers use all daemons. The list and the stream have 50 of each, and count what the workers finish.
+Producers and workers use all daemons, but in the row of torc-1. The list and the stream have 50 of each, and count what the workers finish.
 
 The libraries run unchanged, so without WAITAOF, and their jobs do nothing. For each daemon of torc there is one producer, and one
 worker of 20 jobs at a time; RQ and Celery have four workers of one job, which do not fork. Valkey gets as many.
@@ -21,7 +21,7 @@ from chaos_lib.resp import encode
 from ..loads import Load, with_commas
 from ..programs import ROOT, Failure, cpu_percents, installed, run, wait_until
 from ..rows import ERRORS, RATE, Figures, Goal, Options, Parser, Row, Rows, add_number, at_least, at_most, torc_beside
-from ..servers import HOST, Server, Valkey, reply_at
+from ..servers import HOST, Server, Torc, Valkey, reply_at
 
 INTERPRETERS = {".js": "node", ".py": "/usr/bin/python3", ".rb": "ruby"}
 JOBS_SECONDS_MAX = 30
@@ -45,10 +45,20 @@ def producers_and_workers(produce: str, work: str, seconds: int, server: Server)
     return {RATE: worked[RATE], "added per second": produced[RATE], ERRORS: worked[ERRORS] + produced[ERRORS] + unacknowledged}
 
 
-def library(program: str, daemons: int, words: list[object], server: Server) -> Figures:
+def ports_of(master: str, server: Server) -> list[int]:
+    """That of the daemon which is named for this master. Without one, as in a release that lacks such names, all ports."""
+    if not master or not isinstance(server, Torc):
+        return server.ports
+    named = partial(server.command, "SENTINEL", "GET-MASTER-ADDR-BY-NAME")
+    wait_until(lambda: bool(named("torc")), "the Sentinel names a daemon", 30)
+    address = named(master)
+    return [int(address[1])] if address else server.ports
+
+
+def library(program: str, daemons: int, master: str, words: list[object], server: Server) -> Figures:
     path = ROOT / "tests/bench" / program
     output = run("env", f"NODE_PATH={installed('clients')}", INTERPRETERS[path.suffix], path,
-                 with_commas((server.ports * daemons)[:daemons]), next(_queue_names), *words)
+                 with_commas((ports_of(master, server) * daemons)[:daemons]), next(_queue_names), *words)
     done, seconds = map(float, output.split()[-2:])
     return {RATE: done / seconds, "jobs done": done}
 
@@ -97,8 +107,8 @@ def add_options(parser: Parser) -> None:
 def rows(options: Options) -> Rows:
     servers, seconds, waiters, daemons = torc_beside(options, Valkey()), options.seconds, options.waiters, options.daemons
 
-    def jobs(title: str, program: str, *words: object, goal: Goal | None = None) -> Row:
-        return Row(title, servers, partial(library, program, daemons, list(words)), goal=goal)
+    def jobs(title: str, program: str, *words: object, master: str = "", goal: Goal | None = None) -> Row:
+        return Row(title, servers, partial(library, program, daemons, master, list(words)), goal=goal)
 
     # These come first, while the servers have nothing to clean up.
     yield Row("wake-up: from a push to a worker at another daemon", servers, partial(wake_ups, WAKE_UPS_PER_SECOND * seconds, daemons),
@@ -113,6 +123,7 @@ def rows(options: Options) -> Rows:
         yield Row(title, servers, partial(producers_and_workers, produce, work, seconds), goal=at_least(goal))
     yield jobs("Sidekiq", "sidekiq_load.rb", options.jobs, JOBS_SECONDS_MAX, goal=at_least(0.8))
     yield jobs("BullMQ, plain jobs", "bullmq_load.js", options.jobs, JOBS_SECONDS_MAX, goal=at_least(0.5))
+    yield jobs("BullMQ, plain jobs through torc-1", "bullmq_load.js", options.jobs, JOBS_SECONDS_MAX, master="torc-1", goal=at_least(0.5))
     yield jobs("RQ", "python_jobs_load.py", "rq", seconds)
     yield jobs("Celery", "python_jobs_load.py", "celery", seconds)
     yield jobs("BullMQ, flows of a parent and four children", "bullmq_load.js", "flows", seconds)
