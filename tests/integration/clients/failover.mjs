@@ -1,4 +1,5 @@
-// ioredis, node-redis and redlock while their daemon is killed: failover.mjs PORT CASE. README.md describes the steps.
+// ioredis, node-redis, valkey-glide and redlock while their daemon is killed: failover.mjs PORT CASE.
+// README.md describes the steps.
 import assert from 'node:assert/strict';
 import { existsSync, writeFileSync } from 'node:fs';
 import net from 'node:net';
@@ -56,6 +57,13 @@ await run({
     const cluster = logged(createCluster({ rootNodes: [{ socket: { host, port: clusterPort } }] }));
     await cluster.connect();
     console.log(await writeThroughTheKill(cluster));
+  },
+
+  async glide() {
+    const { GlideClient } = await import('@valkey/valkey-glide');
+    // Its own limit on the first connection is too short for a busy machine.
+    const advancedConfiguration = { connectionTimeout: 30000 };
+    console.log(await writeThroughTheKill(await GlideClient.createClient({ addresses: [{ host, port }], advancedConfiguration })));
   },
 
   async lock() {
