@@ -1,7 +1,7 @@
 // The heads: which owner comes first in a partition's list and leads its writes. Evening them
 // exchanges places within the lists, so no data moves. Afterwards each member heads the partitions
-// it owns divided by the length of the lists, rounded up or down. Pure; called by the balanced
-// policy.
+// it owns divided by the length of the lists, rounded up or down. Pure; called by the policies
+// `balanced` and `grouped`.
 #pragma once
 
 #include "placement/owner_table.h"

@@ -238,6 +238,14 @@ class Reassignment {
 
 }  // namespace
 
+PreviousOwners as_previous(const OwnerTable& table) {
+  PreviousOwners owners{table.replication, std::vector<MemberIndex>(table.owners.size(), kNobody)};
+  for (uint32_t p = 0; p < table.partitions(); ++p) {
+    std::ranges::copy(table.row(p), &owners.owners[size_t{p} * table.replication]);
+  }
+  return owners;
+}
+
 OwnerTable reassign(const PreviousOwners& previous, const PolicyInput& input,
                     std::span<const Limits> limits) {
   assert(limits.size() == input.members.size());

@@ -17,6 +17,9 @@ struct Limits {
   uint32_t most = 0;
 };
 
+// A table as the input of a reassignment.
+PreviousOwners as_previous(const OwnerTable& table);
+
 // REQUIRES: limits by member, {0, 0} for those without weight; a table within them exists, as one
 // does whenever each member's fair share lies within its limits.
 OwnerTable reassign(const PreviousOwners& previous, const PolicyInput& input,

@@ -7,6 +7,17 @@
 
 namespace torc::placement {
 
+bool fits(const RackRule& racks, std::span<const MemberIndex> owners, uint32_t place,
+          MemberIndex member) {
+  const uint32_t rack = racks.of[member];
+  uint32_t in_rack = 0;
+  for (uint32_t i = 0; i < owners.size(); ++i) {
+    if (owners[i] == member) return false;
+    if (i != place && owners[i] != kNobody) in_rack += racks.of[owners[i]] == rack;
+  }
+  return in_rack < racks.per_rack_max;
+}
+
 ReplicaGrid::ReplicaGrid(const PreviousOwners& previous, const PolicyInput& input)
     : previous_(previous),
       input_(input),
@@ -54,14 +65,7 @@ bool ReplicaGrid::was_owner(uint32_t partition, MemberIndex member) const {
 }
 
 bool ReplicaGrid::may_take(uint32_t partition, uint32_t place, MemberIndex member) const {
-  const auto owners = row(partition);
-  const uint32_t rack = input_.racks.of[member];
-  uint32_t in_rack = 0;
-  for (uint32_t i = 0; i < owners.size(); ++i) {
-    if (owners[i] == member) return false;
-    if (i != place && owners[i] != kNobody) in_rack += input_.racks.of[owners[i]] == rack;
-  }
-  return in_rack < input_.racks.per_rack_max;
+  return fits(input_.racks, row(partition), place, member);
 }
 
 void ReplicaGrid::put(uint32_t partition, uint32_t place, MemberIndex member) {

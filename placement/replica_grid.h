@@ -1,6 +1,6 @@
 // ReplicaGrid: the table while owners are being moved: rows with empty places, how much each member
 // owns, and the previous owners. Distinct owners and the rack rule hold at every step. Used by the
-// reassignment only.
+// reassignment and by `grouped`.
 #pragma once
 
 #include <vector>
@@ -8,6 +8,10 @@
 #include "placement/policy.h"
 
 namespace torc::placement {
+
+// Whether `member` may take this place of a row: it is not in the row yet, and its rack has room.
+bool fits(const RackRule& racks, std::span<const MemberIndex> owners, uint32_t place,
+          MemberIndex member);
 
 class ReplicaGrid {
  public:

@@ -7,8 +7,11 @@
 #include <utility>
 
 #include "placement/claim.h"
+#include "placement/compat/redis_slots.h"
+#include "placement/grouped_limits.h"
 #include "placement/policy.h"
 #include "placement/share.h"
+#include "placement/sharing.h"
 
 namespace torc::placement {
 namespace {
@@ -94,11 +97,22 @@ class TableCheck {
     }
     const RackRule racks(ring_members_, table_.replication());
     owned_.assign(members_.size(), 0);
+    led_.assign(members_.size(), 0);
     for (uint32_t p = 0; p < table_.partitions(); ++p) check_partition(p, racks);
     for (const auto& [owner, partitions] : wrong_owners_) {
       say(partitions_have(partitions) + " the owner '" + owner.first + "', " + owner.second);
     }
-    check_shares(racks);
+    const std::vector<Share> shares = fair_shares(ring_members_, racks, table_.partitions());
+    check_shares(shares);
+    if (expected_.policy == "grouped") {
+      check_heads(shares, racks.row_owners);
+      check_sets(racks.row_owners);
+    }
+    if (version_of(expected_.policy) >= kSlotsVersion &&
+        table_.partitions() > compat::kRedisSlots) {
+      say(absl::StrCat("the table has ", table_.partitions(), " partitions, and ", expected_.policy,
+                       " allows ", compat::kRedisSlots));
+    }
   }
 
   void check_partition(uint32_t p, const RackRule& racks) {
@@ -119,6 +133,7 @@ class TableCheck {
         continue;
       }
       ++owned_[m];
+      if (i == 0) ++led_[m];
       if (!members_[m].is_live) wrong_owners_[{name, "who is not live"}].push_back(p);
       const RingMember& member = ring_members_[m];
       if (member.weight == 0) {
@@ -134,8 +149,7 @@ class TableCheck {
     }
   }
 
-  void check_shares(const RackRule& racks) {
-    const std::vector<Share> shares = fair_shares(ring_members_, racks, table_.partitions());
+  void check_shares(std::span<const Share> shares) {
     for (size_t m = 0; m < members_.size(); ++m) {
       const auto [least, most] = bounds(shares[m]);
       if (least <= owned_[m] && owned_[m] <= most) continue;
@@ -145,8 +159,35 @@ class TableCheck {
     }
   }
 
-  std::pair<uint32_t, uint32_t> bounds(const Share& share) const {
+  void check_heads(std::span<const Share> shares, uint32_t width) {
+    for (size_t m = 0; m < members_.size(); ++m) {
+      const auto [least, most] = led_limits(shares[m], width);
+      if (least <= led_[m] && led_[m] <= most) continue;
+      say(absl::StrCat("member '", ring_members_[m].name, "' is the first owner of ", led_[m],
+                       " partitions, and grouped allows ", least, " to ", most));
+    }
+  }
+
+  void check_sets(uint32_t width) {
+    OwnerTable rows(table_.partitions(), table_.replication());
+    for (uint32_t p = 0; p < table_.partitions(); ++p) {
+      for (const MemberIndex owner : table_.owners(p)) rows.append(p, owner);
+    }
+    const Sharing most = sharing_limits(ring_members_, width);
+    const Sharing sharing = sharing_of(rows, table_.members().size());
+    if (sharing.sets > most.sets) {
+      say(absl::StrCat("the table has ", sharing.sets, " sets of owners, and grouped allows ",
+                       most.sets));
+    }
+    if (sharing.pairs > most.pairs) {
+      say(absl::StrCat(sharing.pairs, " pairs of members share keys, and grouped allows ",
+                       most.pairs));
+    }
+  }
+
+  Limits bounds(const Share& share) const {
     if (expected_.policy == "balanced") return {share.floor(), share.ceil()};
+    if (expected_.policy == "grouped") return owned_limits(share);
     if (expected_.policy.starts_with("bounded-")) {
       return {0, std::min(share.bound(expected_.load_percent), table_.partitions())};
     }
@@ -160,6 +201,7 @@ class TableCheck {
   std::vector<RingMember> ring_members_;  // likewise
   std::vector<MemberIndex> index_;        // of the table's members in ours
   std::vector<uint32_t> owned_;
+  std::vector<uint32_t> led_;
   // By name and what is wrong with it: the partitions. One sentence each, as one dead member would
   // fill the list.
   std::map<std::pair<std::string, std::string>, std::vector<uint32_t>> wrong_owners_;

@@ -28,8 +28,9 @@ struct TableExpectation {
 
 // Every partition has as many distinct owners as possible, all of them live members with weight,
 // and no more per rack than the rack rule allows; each member's count is within the policy's bound.
-// Only `balanced` and the bounded policies guarantee their bounds. Those of the others are wide
-// enough for random variation, and detect a table that the policy did not make.
+// Only `balanced`, `grouped` and the bounded policies guarantee their bounds. Those of the others
+// are wide enough for random variation, and detect a table that the policy did not make. A table of
+// `grouped` must also keep that policy's limits on first owners and on sets of owners.
 std::vector<std::string> check_table(const RingSnapshot& table,
                                      std::span<const CheckedMember> members,
                                      const TableExpectation& expected);

@@ -12,7 +12,7 @@ void add_compare_options(CLI::App& compare, PlacementFlags& flags, ComparisonOut
   };
   option("--policies", "POLICY,...", flags.policies,
          "some of modulo, jump, maglev, token-ring, rendezvous, balanced, bounded-token-ring, "
-         "bounded-rendezvous [all]");
+         "bounded-rendezvous, grouped [all]");
   option("--nodes", "N", flags.nodes, "number of members, named n1, n2, ... [10]");
   option("--names", "NAME,...", flags.names, "names of the members");
   option("--weights", "N,...", flags.weights, "weights of the members in order, added ones last");

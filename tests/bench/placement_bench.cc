@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "placement/claim.h"
+#include "placement/compat/redis_slots.h"
 #include "placement/hash.h"
 #include "placement/policy.h"
 #include "placement/transfer_plan.h"
@@ -144,11 +145,13 @@ BENCHMARK_CAPTURE(next_table_replication, 2_to_3, 2, 3)
 [[maybe_unused]] const bool kRegistered = [] {
   for (const std::string_view name : policy_names()) {
     const std::string policy(name);
+    const int64_t partitions_max =
+        version_of(policy) >= kSlotsVersion ? compat::kRedisSlots : kPartitionsMax;
     benchmark::RegisterBenchmark(("next_table/" + policy).c_str(), next_table_after, policy)
         ->Args({4096, 10})
         ->Args({4096, 100})
         ->Args({4096, 1000})
-        ->Args({65'536, 100})
+        ->Args({partitions_max, 100})
         ->Unit(benchmark::kMillisecond);
     benchmark::RegisterBenchmark(("first_table/" + policy).c_str(), first_table, policy)
         ->Args({4096, 100})

@@ -53,6 +53,33 @@ TEST_CASE("ring checker: a table of any policy has no violations under its own p
   }
 }
 
+TEST_CASE("ring checker: a table of grouped has few sets, fair shares and spread first owners") {
+  const Members members = numbered(12);
+  const auto violations_of = [&](const RingSnapshot& ring) {
+    return check_table(ring, all_live(members), {.policy = "grouped"});
+  };
+  const auto scattered = violations_of(next(nullptr, members, {"balanced", 4096, 3, 1}));
+  CHECK(scattered ==
+        std::vector<std::string>{"the table has 220 sets of owners, and grouped allows 24",
+                                 "66 pairs of members share keys, and grouped allows 42"});
+  CHECK(says(violations_of(next(nullptr, members, {"modulo", 32'768, 3, 1})),
+             "the table has 32768 partitions, and grouped allows 16384"));
+
+  Members heavier = members;
+  heavier[0].weight = 2;
+  CHECK(ends_one(violations_of(next(nullptr, heavier, {"grouped", 4096, 3, 1})),
+                 "its share is 1024.0, and grouped allows 922 to 1126"));
+
+  const RingSnapshot ring = next(nullptr, members, {"grouped", 4096, 3, 1});
+  std::map<uint32_t, std::vector<MemberIndex>> sorted_rows;
+  for (uint32_t p = 0; p < ring.partitions(); ++p) {
+    sorted_rows[p].assign(ring.owners(p).begin(), ring.owners(p).end());
+    std::ranges::sort(sorted_rows[p]);
+  }
+  CHECK(says(violations_of(with_rows(ring, sorted_rows)),
+             "member 'm9' is the first owner of 0 partitions, and grouped allows 274 to 409"));
+}
+
 TEST_CASE("ring checker: every partition has N distinct live owners, or is named") {
   const RingSnapshot ring = next(nullptr, kRacked, {"balanced", 16, 3, 1});
   const auto broken = with_rows(ring, {{3, {0, 0, 2}}, {5, {0, 2}}});

@@ -12,8 +12,10 @@
 #include "placement/claim.h"
 #include "placement/hash.h"
 #include "placement/key_placer.h"
+#include "placement/policy.h"
 #include "placement/rack_rule.h"
 #include "placement/share.h"
+#include "placement/sharing.h"
 
 namespace torc::ctl {
 namespace {
@@ -49,13 +51,35 @@ uint32_t partition_of(RingValue value, uint32_t partitions, RingHash hash) {
   return shift == 64 ? 0 : static_cast<uint32_t>(top >> shift);
 }
 
+std::string key_name(uint32_t number) {
+  return "key" + std::to_string(number);
+}
+
 std::vector<RingValue> hash_keys(uint32_t count, RingHash hash) {
   std::vector<RingValue> hashes;
   hashes.reserve(count);
   for (uint32_t i = 0; i < count; ++i) {
-    hashes.push_back(placement::hash_value(hash, "key" + std::to_string(i)));
+    hashes.push_back(placement::hash_value(hash, key_name(i)));
   }
   return hashes;
+}
+
+// The partition of each row: the row's own number, or the partition of its key under the policy.
+std::vector<uint32_t> partitions_of_rows(const PlacementScenario& scenario,
+                                         std::string_view policy) {
+  std::vector<uint32_t> partitions(scenario.rows());
+  const bool by_slot = placement::version_of(policy) >= placement::kSlotsVersion;
+  for (uint32_t row = 0; row < scenario.rows(); ++row) {
+    if (!scenario.keys) {
+      partitions[row] = row;
+    } else if (by_slot) {
+      partitions[row] = placement::partition_by_slot(key_name(row), scenario.partitions);
+    } else {
+      partitions[row] = partition_of(placement::hash_value(scenario.hash, key_name(row)),
+                                     scenario.partitions, scenario.hash);
+    }
+  }
+  return partitions;
 }
 
 // The hashes by which an algorithm over keys places partitions: a ring by their ends, as the policy
@@ -162,14 +186,7 @@ class Run {
     if (!after) return std::unexpected(after.error());
     outcome_.rebuild_ms = time_rebuild([&] { after = table_of(&*before, scenario_.after, 2); });
 
-    std::vector<uint32_t> partitions;
-    if (scenario_.keys) {
-      for (const RingValue hash : hash_keys(*scenario_.keys, scenario_.hash)) {
-        partitions.push_back(partition_of(hash, scenario_.partitions, scenario_.hash));
-      }
-    } else {
-      for (uint32_t p = 0; p < scenario_.partitions; ++p) partitions.push_back(p);
-    }
+    const std::vector<uint32_t> partitions = partitions_of_rows(scenario_, outcome_.policy);
     outcome_.before = rows_of(*before, partitions);
     outcome_.after = rows_of(*after, partitions);
 
@@ -247,6 +264,7 @@ class Run {
     measure_movement();
     measure_balance();
     measure_rows();
+    measure_sharing();
   }
 
   void measure_movement() {
@@ -299,6 +317,19 @@ class Run {
       outcome_.rack_violations += broken ? 1 : 0;
       outcome_.shortfall += scenario_.replication - owners.size();
     }
+  }
+
+  void measure_sharing() {
+    const auto owners = static_cast<size_t>(std::ranges::count_if(
+        scenario_.after, [](const RingMember& member) { return member.weight > 0; }));
+    if (owners < 2) return;
+    const size_t members = everyone_.names.size();
+    const uint64_t sharing = placement::sharing_pairs(outcome_.after, members);
+    const uint64_t stopping = placement::stopping_pairs(outcome_.after, members, owners);
+    const size_t pairs = owners * (owners - 1) / 2;
+    outcome_.partners_mean = 2 * static_cast<double>(sharing) / static_cast<double>(owners);
+    outcome_.two_failures_stop_pct =
+        100 * static_cast<double>(stopping) / static_cast<double>(pairs);
   }
 
   const PlacementScenario& scenario_;

@@ -38,6 +38,9 @@ struct PolicyOutcome {
   std::vector<double> shares_pct{};  // after; of all copies, by place in Everyone
   uint64_t rack_violations = 0;      // rows with more copies in a rack than the rule allows
   uint64_t shortfall = 0;            // missing copies
+  // The next two count the members with weight, after the change.
+  double partners_mean = 0;          // the others with which a member shares keys
+  double two_failures_stop_pct = 0;  // pairs whose failure leaves some key without a majority
   double lookup_ns = 0;              // the owner of a hashed key
   double rebuild_ms = 0;             // the table, or ring, after the change
 };

@@ -11,6 +11,7 @@
 #include "daemon/input/nearest.h"
 #include "daemon/input/number.h"
 #include "placement/claim.h"
+#include "placement/compat/redis_slots.h"
 #include "placement/key_placer.h"
 
 namespace torc::ctl {
@@ -20,14 +21,15 @@ using placement::RingMember;
 using Members = std::vector<RingMember>;
 
 // Simplest first.
-constexpr std::array<std::string_view, 8> kAll = {"modulo",
+constexpr std::array<std::string_view, 9> kAll = {"modulo",
                                                   "jump",
                                                   "maglev",
                                                   "token-ring",
                                                   "rendezvous",
                                                   "balanced",
                                                   "bounded-token-ring",
-                                                  "bounded-rendezvous"};
+                                                  "bounded-rendezvous",
+                                                  "grouped"};
 
 std::unexpected<std::string> refuse(std::string_view flag, std::string_view why) {
   return std::unexpected(std::string(flag) + ": " + std::string(why));
@@ -124,6 +126,9 @@ class Reader {
   Done read_policies() {
     if (flags_.policies == "all") {
       scenario_.policies.assign(kAll.begin(), kAll.end());
+      if (scenario_.partitions > placement::compat::kRedisSlots) {
+        std::erase(scenario_.policies, "grouped");
+      }
       return {};
     }
     for (std::string& policy : split(flags_.policies)) {

@@ -11,6 +11,7 @@
 
 #include "daemon/ctl/placement/placement_report.h"
 #include "daemon/ctl/placement/placement_svg.h"
+#include "placement/compat/redis_slots.h"
 
 namespace torc::ctl::placement_comparison_test {
 namespace {
@@ -134,6 +135,39 @@ TEST_CASE("placement compare: every policy places every key or partition, whole 
   }
 }
 
+TEST_CASE("placement compare: partners, and how often two failures stop a key") {
+  // Under modulo each of 10 members shares keys with as many neighbours on either side as it has
+  // fellow owners.
+  const auto with_copies = [](const char* copies) {
+    return run({.policies = "modulo", .nodes = "11", .replication = copies, .remove = "n3"});
+  };
+  CHECK(with_copies("1").partners_mean == 0);
+  CHECK(with_copies("3").partners_mean == 4);
+  CHECK(with_copies("1").two_failures_stop_pct == 100);
+  CHECK(with_copies("2").two_failures_stop_pct == 100);
+  CHECK(with_copies("3").two_failures_stop_pct == doctest::Approx(100.0 * 4 / 9));
+  CHECK(with_copies("4").two_failures_stop_pct == doctest::Approx(100.0 * 6 / 9));
+  CHECK(with_copies("5").two_failures_stop_pct == 0);
+  CHECK(run({.policies = "balanced", .nodes = "20"}).partners_mean == 19);
+  CHECK(run({.policies = "grouped", .nodes = "20"}).partners_mean <= 6);
+  CHECK(run({.policies = "grouped", .nodes = "1"}).two_failures_stop_pct == 0);
+}
+
+TEST_CASE("placement compare: grouped places a key by the top bits of its Redis slot") {
+  const PolicyOutcome table = run({.policies = "grouped", .partitions = "1024"});
+  const PolicyOutcome keys =
+      run({.policies = "grouped", .replication = "3", .partitions = "1024", .keys = "100"});
+  for (uint32_t key = 0; key < 100; ++key) {
+    const uint32_t slot = placement::compat::redis_slot("key" + std::to_string(key));
+    CHECK(std::ranges::equal(keys.after.row(key), table.after.row(slot >> 4)));
+  }
+}
+
+TEST_CASE("placement compare: all policies leave out grouped where it has too many partitions") {
+  CHECK(std::ranges::contains(read({.partitions = "16384"}).policies, "grouped"));
+  CHECK_FALSE(std::ranges::contains(read({.partitions = "32768"}).policies, "grouped"));
+}
+
 TEST_CASE("placement compare: the JSON is a list with exactly the promised fields") {
   const PlacementScenario scenario = read({.policies = "jump,balanced", .nodes = "3", .add = "1"});
   std::vector<PolicyOutcome> outcomes;
@@ -144,9 +178,10 @@ TEST_CASE("placement compare: the JSON is a list with exactly the promised field
   REQUIRE(json.size() == 2);
   std::vector<std::string> fields;
   for (const auto& [field, value] : json[1].items()) fields.push_back(field);
-  CHECK(fields == std::vector<std::string>{
-                      "policy", "moved_pct", "moved_over_minimum", "max_over_mean", "sd_pct",
-                      "shares_pct", "rack_violations", "shortfall", "lookup_ns", "rebuild_ms"});
+  CHECK(fields == std::vector<std::string>{"policy", "moved_pct", "moved_over_minimum",
+                                           "max_over_mean", "sd_pct", "partners_mean",
+                                           "two_failures_stop_pct", "shares_pct", "rack_violations",
+                                           "shortfall", "lookup_ns", "rebuild_ms"});
   CHECK(json[1]["policy"] == "balanced");
   CHECK(json[1]["shares_pct"].size() == 4);
   CHECK(json[1]["shares_pct"]["n4"].is_number());

@@ -34,7 +34,7 @@ TEST_CASE("placement scenario: without flags, ten members, every policy, 4096 pa
   const PlacementScenario scenario = read({});
   CHECK(scenario.before.size() == 10);
   CHECK(words(scenario.after) == words(scenario.before));
-  CHECK(scenario.policies.size() == 8);
+  CHECK(scenario.policies.size() == 9);
   CHECK(scenario.rows() == 4096);
   CHECK(scenario.replication == 3);
   CHECK(scenario.change.empty());
