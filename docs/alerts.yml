@@ -95,6 +95,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its disk left"
           action: Delete old backups (`torc backup --list`), free space, or add a member.
+      - alert: TorcBackupOld
+        # For a daily backup. The age counts from the start of a run, so add the time that yours take.
+        expr: min(torc_backup_age_seconds) > 30 * 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last whole backup is {{ $value | humanizeDuration }} old"
+          action: "See `journalctl -u torc-backup` on the machine that makes the backups."
       - alert: TorcRequestsFail
         expr: sum(rate(torc_unavailable_total[5m]) + rate(torc_timeouts_total[5m])) > 1
         for: 2m

@@ -208,6 +208,8 @@ Outcome status(Client& client, const Display& display) {
   say("service    " + cell(*status, "service"));
   say("copies     " + copies_text(*status, is_moving));
   say("repair     " + repair_text(*status));
+  if (const Json age_s = status->value("backup_age_s", Json()); age_s.is_number())
+    say("backup     " + seconds_text(age_s) + " old");
   say("settled    " + settled_text(*status));
   say("answered   by " + cell(*status, "me"));
   say("version    " + version_text(*status));

@@ -91,12 +91,21 @@ struct CopyOptions {
 };
 Outcome copy_keys(Client& client, const CopyOptions& options);
 
-// backup_commands.cc: has every member copy its store on its own disk, as the backup `name`, or
-// named after the time. When it fails, nothing of it is left. Then deletes all but the newest
-// `keep` of those that are named after the time.
-Outcome backup(Client& client, std::string name, std::optional<size_t> keep, bool json);
+// backup_commands.cc: has every member copy its store, all at one moment. When it fails, nothing of
+// it is left on the members.
+struct BackupOptions {
+  std::string name{};              // If it is empty, the backup is named after the time.
+  std::string to{};                // If it is empty, the parts stay on the members' disks.
+  std::optional<size_t> keep{};    // So many stay of the backups that are named after the time.
+  std::optional<uint64_t> rate{};  // All members together send so many bytes a second at most.
+  bool json = false;
+};
+Outcome backup(Client& client, const BackupOptions& options);
 Outcome list_backups(Client& client, bool json);
 Outcome delete_backup(Client& client, const std::string& name, bool json);
+// The same two for the backups in the directory `to`, which needs no cluster.
+Outcome list_pulled_backups(const BackupOptions& options);
+Outcome delete_pulled_backup(const BackupOptions& options);
 
 // restore_command.cc: writes the keys of a backup, whose parts lie in `dirs`, to a cluster of any
 // size. Keys that the cluster has stay as they are.

@@ -27,7 +27,7 @@ void arrange_help(CLI::App& app) {
   torc watch --exec ./notify   run a program whenever a member joins, dies or changes
   torc plan leave n3           what would move if n3 left?
   torc migration --watch       follow the data as it moves
-  torc backup --keep 7         make a backup, and keep the newest seven
+  torc backup --to backups     pull a backup into this directory
   torc remove --help           the arguments of one command)");
 }
 

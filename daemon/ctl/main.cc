@@ -61,6 +61,18 @@ auto at_least(uint32_t least) {
   };
 }
 
+CLI::Option* add_rate_option(CLI::App& command, std::optional<uint64_t>& rate,
+                             const std::string& help, const char* refusal_of_zero) {
+  const auto take = [&rate, refusal_of_zero](const std::string& text) {
+    const auto parsed = torc::input::parse_rate(text, torc::input::kByte);
+    if (!parsed) throw CLI::ValidationError("--rate", parsed.error());
+    if (*parsed == 0) throw CLI::ValidationError("--rate", refusal_of_zero);
+    rate = *parsed;
+  };
+  return command.add_option_function<std::string>("--rate", take, help + ", like 50MB/s")
+      ->type_name("RATE");
+}
+
 // The arguments of the commands that change the topology.
 struct ChangeArguments {
   std::vector<std::string> typed;  // after `plan`
@@ -121,20 +133,8 @@ void add_change_commands(const AddCommand& command, ChangeArguments& given, cons
       command("migration", "show, throttle or pause the moving of data",
               [&given, &json](Client& client) { return migration(client, given.migration, json); });
   moving->add_flag("-w,--watch", given.migration.watch, "show it until nothing moves any more");
-  moving
-      ->add_option_function<std::string>(
-          "--rate",
-          [&given](const std::string& text) {
-            const auto rate = torc::input::parse_rate(text, torc::input::kByte);
-            if (!rate) throw CLI::ValidationError("--rate", rate.error());
-            if (*rate == 0) {
-              throw CLI::ValidationError("--rate",
-                                         "a rate is above 0; --pause stops the moving of data");
-            }
-            given.migration.rate = *rate;
-          },
-          "limit each stream in the cluster to this rate, like 50MB/s")
-      ->type_name("RATE");
+  add_rate_option(*moving, given.migration.rate, "limit each stream in the cluster to this rate",
+                  "a rate is above 0; --pause stops the moving of data");
   CLI::Option* pause =
       moving->add_flag("--pause", given.migration.pause, "stop moving data until --resume");
   moving->add_flag("--resume", given.migration.resume, "end a pause")->excludes(pause);
@@ -540,34 +540,42 @@ int main(int argc, char** argv) {
   ImportArguments imported;
   add_import_command(command, imported);
 
-  std::string backup_name;
-  std::optional<size_t> keep;
+  BackupOptions saved;
   bool lists = false;
   bool deletes = false;
-  CLI::App* backup_command =
-      command("backup", "make a backup of one moment on the members' disks, and check it",
-              [&](Client& client) {
-                if (lists) return list_backups(client, json);
-                if (deletes) return delete_backup(client, backup_name, json);
-                return backup(client, backup_name, keep, json);
-              });
+  CLI::App* backup_command = command(
+      "backup", "make a backup of one moment, here or on the members' disks", [&](Client& client) {
+        if (lists) return list_backups(client, json);
+        if (deletes) return delete_backup(client, saved.name, json);
+        return backup(client, saved);
+      });
   CLI::Option* const name_option =
-      backup_command->add_option("NAME", backup_name, "the backup's name [the current time]");
+      backup_command->add_option("NAME", saved.name, "the backup's name [the current time]");
   CLI::Option* const keep_option = backup_command->add_option(
-      "--keep", keep, "then delete all but the newest N that are named after the time");
+      "--keep", saved.keep, "then delete all but the newest N that are named after the time");
   keep_option->type_name("N")->check(at_least(1))->excludes(name_option);
   CLI::Option* const list_option = backup_command->add_flag("--list", lists, "list the backups");
   list_option->excludes(name_option)->excludes(keep_option);
   backup_command->add_flag("--delete", deletes, "delete the backup NAME")
       ->needs(name_option)
       ->excludes(keep_option);
+  CLI::Option* const to_option = backup_command->add_option(
+      "--to", saved.to,
+      "pull the backup into this directory; files that it has are not sent again");
+  to_option->type_name("DIR")->check(
+      [](const std::string& dir) { return dir.empty() ? "a directory is needed" : ""; });
+  add_rate_option(*backup_command, saved.rate, "pull from all members together at most so fast",
+                  "a rate is above 0")
+      ->needs(to_option);
 
   RestoreOptions restored{.typed = typed};
   CLI::App* restore_command =
       command("restore", "write the keys of a backup to a new or a running cluster",
               [&](Client& client) { return restore(client, restored); });
   restore_command
-      ->add_option("DIRECTORY", restored.dirs, "the parts of the backup; not all are needed")
+      ->add_option("DIRECTORY", restored.dirs,
+                   "a directory of `backup --to`, then the backup's name [the newest]; "
+                   "or the parts of a backup, of which not all are needed")
       ->type_name("PATH")
       ->required();
   CLI::Option* const merge_option = restore_command->add_flag(
@@ -610,6 +618,11 @@ int main(int argc, char** argv) {
     const PlacementResult result = offline.run();
     if (const int code = succeed(); code != 0 || result) return code;
     return fail(result.error().words, result.error().is_usage ? kUsage : kRefused);
+  }
+  saved.json = json;
+  if (!saved.to.empty() && (lists || deletes)) {
+    const Outcome done = lists ? list_pulled_backups(saved) : delete_pulled_backup(saved);
+    return done ? succeed() : fail(done.error(), kRefused);
   }
   // The machine's login is for the machine's daemon, not for one that the user has named.
   const bool is_named = connect->count() > 0;

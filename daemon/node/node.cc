@@ -691,6 +691,7 @@ void Node::Impl::on_layout_changed(const ClusterView* before) {
   gossip_.on_view_changed(before, state_.restarts());
   if (before == nullptr) {
     tags_.start(state_.tags());
+    backups_.start(state_.last_backup());
     interval_clock_.start();
     clock_.keep_moving();
     clock_alarms_.start();
@@ -781,6 +782,7 @@ NodeMetrics Node::Impl::metrics() const {
   metrics.operation_bytes = runtime_.permits.held();
   if (is_member()) repairer_.describe(metrics);
   metrics.closed_hlc = fence_.closed();
+  metrics.backup_age_s = backups_.age_s();
   gossip_.count_members(metrics);
   return metrics;
 }

@@ -322,6 +322,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
         copy_receiver_.describe(reply);
         repairer_.describe(reply);
         marker_.describe(reply);
+        if (const auto age_s = backups_.age_s()) reply.set_backup_age_s(*age_s);
       }};
   ChangeDesk changes_{runtime_, cluster_, time_, status_, propose_};
   TagDesk tags_{runtime_, cluster_};

@@ -16,7 +16,10 @@ bool is_audited(const node::Request& request) {
     return clients->order.verb() == pb::ClientsOrder::KILL;
   if (const auto* backup = std::get_if<node::BackupRequest>(&request)) {
     using enum storage::BackupStep::Kind;
-    return backup->hold_ms || backup->step.kind == kCreate || backup->step.kind == kDelete;
+    // FILES stands for the many reads that follow it when a backup leaves.
+    const auto kind = backup->step.kind;
+    return backup->hold_ms || backup->whole_age_s || kind == kCreate || kind == kDelete ||
+           kind == kFiles;
   }
   // A plan changes nothing yet, but its commit has only its id.
   return node::is_one_of<node::FlushRequest, node::PlanRequest, node::CommitRequest,

@@ -64,7 +64,7 @@ constexpr auto kOwnCommands = std::to_array<Command>({
     {{"TORC.ABORT", 1, "admin", {}, "", "Ends the moving of data: what has not moved stays where it is"}, handlers::abort_change},
     {{"TORC.ACCEPTLOSS", 2, "admin", {}, "", "Gives up what the disk of a member has lost, so that it serves again"}, handlers::accept_loss},
     {{"TORC.AUTOPILOT", -1, "admin", {}, "", "Shows the policy of the autopilot and its next step, as JSON, or sets the policy"}, handlers::autopilot},
-    {{"TORC.BACKUP", -1, "admin", {}, "", "Lists, creates or deletes copies of this daemon's store on its disk, as JSON"}, handlers::backup},
+    {{"TORC.BACKUP", -1, "admin", {}, "", "Lists, creates, sends or deletes copies of this daemon's store on its disk"}, handlers::backup},
     {{"TORC.COMMIT", 2, "admin", {}, "", "Commits a planned change of the topology"}, handlers::commit_plan},
     {{"TORC.CONSISTENCY", -1, "fast", {}, "connection", "Shows or sets this connection's levels"}, handlers::consistency},
     {{"TORC.DEL", -2, "write", {1, 1, 1}, "keyspace", "Deletes a key at a level"}, handlers::del_at},

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <fstream>
 #include <memory>
-#include <string_view>
 #include <system_error>
 #include <utility>
 
@@ -19,22 +18,12 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr size_t kNameBytesMax = 64;
 // Beside the tables: the lists of them, and what the store needs to go on.
 constexpr uint64_t kSpareBytes = 64 << 20;
 // Scans wait behind each piece.
 constexpr size_t kCheckedBytesAtOnce = 1 << 20;
 // RocksDB's minimum. The daemon's other files are all planned for.
 constexpr int kCheckedFilesMax = 20;
-
-bool is_name(std::string_view name) {
-  const auto is_letter = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
-           c == '_' || c == '.';
-  };
-  return !name.empty() && name.size() <= kNameBytesMax && name.front() != '.' &&
-         std::ranges::all_of(name, is_letter);
-}
 
 std::string sizes_in(const fs::path& dir) {
   std::string lines;
@@ -77,19 +66,63 @@ Status copy_linked_tables(const fs::path& checkpoint, const fs::path& store) {
   return {};
 }
 
+// A symbolic link is no part of a backup, and could lead to any file of the machine.
+bool has_type(const fs::path& path, fs::file_type type) {
+  std::error_code error;
+  return fs::symlink_status(path, error).type() == type;
+}
+
+Status no_backup(const std::string& name) {
+  return {StatusCode::kInvalidArgument, "there is no backup '" + name + "'"};
+}
+
+Result<BackupList> list_backup_files(const fs::path& backup) {
+  BackupList list;
+  std::error_code error;
+  for (fs::directory_iterator at(backup, error), end; !error && at != end; at.increment(error)) {
+    const std::string name = at->path().filename();
+    if (!is_plain_name(name) || !has_type(at->path(), fs::file_type::regular)) continue;
+    list.backups.push_back({name, at->file_size(error)});
+    if (error) break;
+  }
+  if (error) return std::unexpected(io_error("cannot list " + backup.string(), error));
+  std::ranges::sort(list.backups, {}, &BackupList::Backup::name);
+  return list;
+}
+
+Result<BackupList> read_backup_file(const fs::path& backup, const BackupStep& step) {
+  if (!is_plain_name(step.file) || !has_type(backup / step.file, fs::file_type::regular)) {
+    return std::unexpected(
+        Status(StatusCode::kInvalidArgument, "the backup '" + step.name + "' has no such file"));
+  }
+  std::ifstream file(backup / step.file, std::ios::binary);
+  if (!file.seekg(static_cast<std::streamoff>(step.offset)))
+    return std::unexpected(read_error(backup / step.file));
+  BackupList piece{.text = std::string(step.bytes, '\0')};
+  if (file.read(piece.text.data(), step.bytes).bad())
+    return std::unexpected(read_error(backup / step.file));
+  piece.text.resize(static_cast<size_t>(file.gcount()));
+  return piece;
+}
+
 }  // namespace
 
 Result<BackupList> Checkpoints::run(const BackupStep& step) {
-  if (step.kind != BackupStep::kList && !is_name(step.name)) {
+  if (step.kind != BackupStep::kList && !is_plain_name(step.name)) {
     return std::unexpected(Status(StatusCode::kInvalidArgument,
-                                  "the name of a backup has up to 64 letters, digits, '-', '_' "
-                                  "and '.', and does not begin with '.'"));
+                                  std::string("the name of a backup has ") + kPlainNameWords));
+  }
+  if (step.kind == BackupStep::kFiles || step.kind == BackupStep::kRead) {
+    const fs::path backup = path_ / step.name;
+    if (!has_type(backup, fs::file_type::directory)) return std::unexpected(no_backup(step.name));
+    if (step.kind == BackupStep::kFiles) return list_backup_files(backup);
+    return read_backup_file(backup, step);
   }
   BackupList list{fs::absolute(path_).lexically_normal().string(), {}};
   if (step.kind == BackupStep::kAbout) {
     auto about = CheckpointReader::about(path_ / step.name);
     if (!about) return std::unexpected(about.error());
-    list.about = *std::move(about);
+    list.text = *std::move(about);
   } else if (Status changed = change(step); !changed.ok()) {
     return std::unexpected(changed);
   }
@@ -99,7 +132,7 @@ Result<BackupList> Checkpoints::run(const BackupStep& step) {
   std::error_code error;
   for (fs::directory_iterator at(path_, error), end; !error && at != end; at.increment(error)) {
     const std::string name = at->path().filename();
-    if (!is_name(name)) continue;
+    if (!is_plain_name(name)) continue;
     list.backups.push_back({name, bytes_in(at->path()), CheckpointReader::is_whole(at->path())});
   }
   std::ranges::sort(list.backups, {}, &BackupList::Backup::name);
@@ -126,6 +159,8 @@ Status Checkpoints::change(const BackupStep& step) {
       return remove(step.name);
     case BackupStep::kList:
     case BackupStep::kAbout:
+    case BackupStep::kFiles:
+    case BackupStep::kRead:
       break;
   }
   return {};
@@ -222,9 +257,7 @@ Status Checkpoints::discard() {
 Status Checkpoints::remove(const std::string& name) {
   if (Status cleared = has_draft_ ? delete_tree(trash()) : discard(); !cleared.ok()) return cleared;
   std::error_code error;
-  if (!fs::exists(path_ / name, error)) {
-    return {StatusCode::kInvalidArgument, "there is no backup '" + name + "'"};
-  }
+  if (!fs::exists(path_ / name, error)) return no_backup(name);
   // Under its own name it is never there in part.
   fs::rename(path_ / name, trash(), error);
   return error ? io_error("cannot delete " + (path_ / name).string(), error) : delete_tree(trash());

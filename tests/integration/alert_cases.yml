@@ -1,4 +1,4 @@
-# When the rules on errors fire: cases for `promtool test rules`, which metrics_test runs.
+# When some of the rules fire: cases for `promtool test rules`, which metrics_test runs.
 rule_files: [../../docs/alerts.yml]
 tests:
   - name: a command that mostly fails is named, and one with a small share of errors is not
@@ -23,3 +23,15 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 15m
         exp_samples: [{labels: '{alertname="TorcRequestsFail"}', value: 1}]
+  - name: a backup is old only when no daemon knows of a recent one
+    interval: 2m
+    input_series:
+      - {series: 'torc_backup_age_seconds{instance="n1"}', values: 0+120x1000}
+      - {series: 'torc_backup_age_seconds{instance="missed the last one"}', values: 86400+120x1000}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 29h
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 31h
+        exp_samples: [{labels: '{alertname="TorcBackupOld"}', value: 1}]

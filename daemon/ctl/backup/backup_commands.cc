@@ -1,18 +1,22 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
+#include <chrono>
 #include <csignal>
 #include <ctime>
-#include <map>
+#include <functional>
 #include <nlohmann/json.hpp>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "daemon/ctl/backup/backup_folder.h"
 #include "daemon/ctl/backup/backup_parts.h"
 #include "daemon/ctl/backup/holder.h"
 #include "daemon/ctl/backup/part_maker.h"
+#include "daemon/ctl/backup/part_puller.h"
 #include "daemon/ctl/cluster_status.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/counted.h"
@@ -20,6 +24,7 @@
 #include "daemon/ctl/ring_check.h"
 #include "daemon/ctl/table.h"
 #include "daemon/ctl/wording.h"
+#include "storage/engine/backup.h"
 
 namespace torc::ctl {
 namespace {
@@ -27,10 +32,10 @@ namespace {
 using Json = Holder::Json;
 using enum Table::Align;
 
-volatile std::sig_atomic_t interrupted = 0;
+std::atomic<bool> interrupted = false;
 
 void on_interrupt(int signal) {
-  interrupted = 1;
+  interrupted = true;
   std::signal(signal, SIG_DFL);
   constexpr std::string_view kWords =
       "torc: deletes the parts when the daemons have answered; interrupt again to leave them\n";
@@ -64,9 +69,10 @@ std::expected<std::vector<Holder>, std::string> survey(Client& client, bool may_
   std::vector<Holder> holders = members_of(*status);
   for (Holder& holder : holders) holder.told = ask(client, holder, {});
   const auto furthest = std::ranges::max_element(holders, {}, &Holder::epoch);
-  if (furthest == holders.end() || furthest->epoch() <= status->value("epoch", uint64_t{0}))
+  if (!may_go_on || furthest == holders.end() ||
+      furthest->epoch() <= status->value("epoch", uint64_t{0})) {
     return holders;
-  if (!may_go_on) return std::unexpected(kChangedWords);
+  }
   auto further = client.connect_to(furthest->address);
   if (!further) return std::unexpected(further.error());
   const auto other = fetch_status(*further);
@@ -86,17 +92,6 @@ std::string untold(const std::vector<Holder>& holders) {
     if (!holder.told) failures += "; " + holder.name + " may have a part: " + holder.told.error();
   }
   return failures;
-}
-
-void print_parts(const std::vector<Holder>& holders, const std::string& name) {
-  Table table({{"MEMBER"}, {"BYTES", kRight}, {"DIRECTORY"}});
-  for (const Holder& holder : holders) {
-    const Json* held = holder.find(name);
-    if (held == nullptr) continue;
-    table.add({holder.name, held->at("bytes").dump(),
-               (*holder.told)["path"].get<std::string>() + "/" + name});
-  }
-  print(table.to_string());
 }
 
 Json parts_json(const std::vector<Holder>& holders, const std::string& name) {
@@ -123,18 +118,6 @@ std::vector<std::string> names_of(const std::vector<Holder>& holders) {
   return {names.begin(), names.end()};
 }
 
-// Who owned the keys when a backup was made.
-std::optional<LiveRing> ring_of(const Client& client, const std::vector<Holder>& holders,
-                                const std::string& name) {
-  for (const Holder& holder : holders) {
-    if (!holder.has(name) || holder.is_stuck) continue;
-    const auto told = ask(client, holder, {"ABOUT", name});
-    if (!told) continue;
-    if (auto ring = read_live_ring(told->value("about", std::string()))) return *std::move(ring);
-  }
-  return std::nullopt;
-}
-
 // What is assumed of members that do not tell their backups.
 enum class Silent { kHaveParts, kHaveNone };
 
@@ -151,99 +134,234 @@ std::string lacking_parts(const Client& client, const std::vector<Holder>& holde
       absent += (absent.empty() ? "" : ", ") + holder.name;
     }
   }
-  const auto ring = ring_of(client, holders, name);
-  if (ring) return missing_parts(ring->saved.table, present);
+  for (const Holder& holder : holders) {
+    if (!holder.has(name) || holder.is_stuck) continue;
+    if (const auto ring = ring_of_part(client, holder, name))
+      return missing_parts(ring->saved.table, present);
+  }
   return silent == Silent::kHaveNone || present.empty() ? absent : std::string();
 }
 
+Json parts_json(const BackupFolder& folder, const std::string& name) {
+  const Manifest manifest = folder.backups().at(name).value_or(Manifest());
+  Json parts = Json::array();
+  for (const Manifest::Part& part : manifest.parts) {
+    uint64_t bytes = 0;
+    for (const Manifest::File& file : part.files) bytes += file.bytes;
+    parts.push_back(
+        {{"member", part.member}, {"bytes", bytes}, {"damaged", !folder.has_files_of(part)}});
+  }
+  return {{"name", name}, {"parts", std::move(parts)}};
+}
+
+// Each backup is a parts_json(), with the members whose parts it lacks.
+void print_backups(std::vector<std::pair<Json, std::string>> backups, bool json) {
+  Json list = Json::array();
+  Table table({{"NAME"}, {"BYTES", kRight}, {"PARTS"}});
+  for (auto& [backup, lacking] : backups) {
+    uint64_t bytes = 0;
+    std::string members;
+    for (const Json& part : backup["parts"]) {
+      bytes += part["bytes"].get<uint64_t>();
+      members += (members.empty() ? "" : " ") + text_field(part, "member");
+      if (part["damaged"] == true) members += " (damaged)";
+    }
+    if (!lacking.empty()) members += " (incomplete: lacks " + lacking + ")";
+    table.add({text_field(backup, "name"), std::to_string(bytes), members});
+    backup["incomplete"] = !lacking.empty();
+    list.push_back(std::move(backup));
+  }
+  json ? print_json(list) : print(list.empty() ? "no backups\n" : table.to_string());
+}
+
+void print_deleted(size_t parts, bool json) {
+  json ? print_json({{"deleted_parts", parts}}) : print("deleted " + counted(parts, "part") + "\n");
+}
+
+// One run of `torc backup`. A backup that leaves is made on the members like any other, but under a
+// name of the folder's, and its parts are deleted there when they have been pulled.
+class BackupRun {
+ public:
+  BackupRun(Client& client, std::vector<Holder> holders, const BackupOptions& options)
+      : client_(client), holders_(std::move(holders)), options_(options) {
+    // A cluster that has lost the time may need a backup all the more.
+    long long time_ms = std::time(nullptr) * 1000;
+    if (options.name.empty() || options.keep) time_ms = fetch_time_ms(client).value_or(time_ms);
+    now_ = backup_name(time_ms / 1000);
+    name_ = options.name.empty() ? now_ : options.name;
+  }
+
+  Outcome leave_on_members() {
+    for (const Holder& holder : holders_) {
+      if (holder.has(name_))
+        return std::unexpected(holder.name + " has a backup '" + name_ + "' already");
+    }
+    if (Outcome made = make(name_, {}); !made) return made;
+    tell_members();
+    const auto is_whole = [&](const std::string& other) {
+      return lacking_parts(client_, holders_, other, Silent::kHaveNone).empty();
+    };
+    std::string failures;
+    for (const std::string& old : outdated(names_of(holders_), is_whole))
+      failures += delete_everywhere(client_, holders_, old);
+    report(parts_json(holders_, name_),
+           "Each part was read back, and lies on its member's disk: copy them to another place, "
+           "or back up with --to.");
+    if (!failures.empty()) return std::unexpected("an old backup is left" + failures);
+    return {};
+  }
+
+  Outcome pull_into(BackupFolder& folder) {
+    if (folder.backups().contains(name_))
+      return std::unexpected(options_.to + " has a backup '" + name_ + "' already");
+    const std::string& pull_name = folder.pull_name();
+    const std::string failures = delete_everywhere(client_, holders_, pull_name);
+    for (Holder& holder : holders_) {
+      if (holder.told && !holder.told->contains("sends_files")) {
+        holder.told = std::unexpected("its release cannot send a part: upgrade it, or omit --to");
+      } else if (holder.has(pull_name)) {
+        holder.told = std::unexpected("an earlier run has left a part" + failures);
+      }
+    }
+    PartPuller puller(client_, folder, options_.rate, interrupted);
+    if (Outcome made = make(pull_name, std::bind_front(&PartPuller::pull, &puller)); !made)
+      return made;
+    const std::string cluster_id = holders_.front().cluster_id;
+    const Outcome added = folder.add(name_, {.cluster_id = cluster_id, .parts = puller.parts()});
+    if (added) tell_members();
+    const std::string left = discard(pull_name);
+    if (!added) return std::unexpected("there is no backup: " + added.error() + left);
+    if (!left.empty()) warning_ += "the next run deletes what is left on members" + left + "\n";
+
+    // The backups of a cluster that was lost must outlive those of its empty successor.
+    std::vector<std::string> names;
+    for (const auto& [name, manifest] : folder.backups()) {
+      if (manifest && manifest->cluster_id == cluster_id) names.push_back(name);
+    }
+    const Outcome pruned = folder.prune(outdated(names, [&](const std::string& other) {
+      return folder.lacking_parts(*folder.backups().at(other)).empty();
+    }));
+    Json made = parts_json(folder, name_);
+    made["sent_bytes"] = puller.sent_bytes();
+    report(made, "Each part was read back in " + options_.to + ". The members have sent " +
+                     bytes_text(puller.sent_bytes()) + ".");
+    return pruned;
+  }
+
+ private:
+  Outcome make(const std::string& part_name, const TakePart& take) {
+    // What there is of it is deleted before the tool ends.
+    for (const int signal : {SIGINT, SIGTERM, SIGHUP}) std::signal(signal, on_interrupt);
+    auto made = make_parts(client_, holders_, part_name, interrupted, take);
+    erase_progress();
+    if (!made) return std::unexpected("there is no backup: " + made.error() + discard(part_name));
+    warning_ = *std::move(made);
+    return {};
+  }
+
+  // Deletes the parts that this run has made, and returns the errors.
+  std::string discard(const std::string& part_name) {
+    std::erase_if(holders_, [](const Holder& holder) { return !holder.may_have_made; });
+    for (Holder& holder : holders_) {
+      if (!holder.told)
+        holder.told = ask(client_, holder, {});  // it may have made its part all the same
+    }
+    const std::string failures = delete_everywhere(client_, holders_, part_name);
+    return failures + untold(holders_);
+  }
+
+  // The members show the age of the backup. Those of the previous release refuse this, to no harm.
+  void tell_members() const {
+    const auto age_s = (std::chrono::steady_clock::now() - begun_at_) / std::chrono::seconds(1);
+    for (const Holder& holder : holders_) {
+      if (holder.told) (void)ask(client_, holder, {"DONE", std::to_string(age_s)});
+    }
+  }
+
+  std::vector<std::string> outdated(std::vector<std::string> names,
+                                    const std::function<bool(const std::string&)>& is_whole) const {
+    if (!options_.keep) return {};
+    names = outdated_backups(std::move(names), *options_.keep, now_, is_whole);
+    std::erase(names, name_);
+    return names;
+  }
+
+  void report(const Json& made, const std::string& last_words) const {
+    if (options_.json) {
+      print_json(made);
+      return print(warning_, stderr);
+    }
+    Table table({{"MEMBER"}, {"BYTES", kRight}, {"DIRECTORY"}});
+    for (const Json& part : made["parts"])
+      table.add(
+          {text_field(part, "member"), part["bytes"].dump(), part.value("path", options_.to)});
+    print("backup " + name_ + "\n\n" + table.to_string() + warning_ + "\n" + last_words + "\n");
+  }
+
+  Client& client_;
+  std::vector<Holder> holders_;
+  const BackupOptions& options_;
+  const std::chrono::steady_clock::time_point begun_at_ = std::chrono::steady_clock::now();
+  std::string now_;  // the name after the time
+  std::string name_;
+  std::string warning_;
+};
+
 }  // namespace
 
-Outcome backup(Client& client, std::string name, std::optional<size_t> keep, bool json) {
+Outcome backup(Client& client, const BackupOptions& options) {
+  if (!options.name.empty() && !storage::is_plain_name(options.name))
+    return std::unexpected(std::string("the name of a backup has ") + storage::kPlainNameWords);
+  std::optional<BackupFolder> folder;
+  if (!options.to.empty()) {
+    auto opened = BackupFolder::open(options.to, BackupFolder::Use::kAdd);
+    if (!opened) return std::unexpected(opened.error());
+    folder = *std::move(opened);
+  }
   auto holders = survey(client);
   if (!holders) return std::unexpected(holders.error());
-  // A cluster that has lost the time may need a backup all the more.
-  long long time_ms = std::time(nullptr) * 1000;
-  if (name.empty() || keep) time_ms = fetch_time_ms(client).value_or(time_ms);
-  const std::string now = backup_name(time_ms / 1000);
-  if (name.empty()) name = now;
-  for (const Holder& holder : *holders) {
-    if (holder.has(name)) {
-      return std::unexpected(holder.name + " has a backup '" + name + "' already");
-    }
-  }
-  // What there is of it is deleted before the tool ends.
-  for (const int signal : {SIGINT, SIGTERM, SIGHUP}) std::signal(signal, on_interrupt);
-  std::string warning;
-  if (const Outcome made = make_parts(client, *holders, name, interrupted, warning); !made) {
-    std::erase_if(*holders, [](const Holder& holder) { return !holder.may_have_made; });
-    for (Holder& holder : *holders) {
-      if (!holder.told)
-        holder.told = ask(client, holder, {});  // it may have made its part all the same
-    }
-    return std::unexpected("there is no backup: " + made.error() +
-                           delete_everywhere(client, *holders, name) + untold(*holders));
-  }
-  std::string failures;
-  if (keep) {
-    const auto is_whole = [&](const std::string& other) {
-      return lacking_parts(client, *holders, other, Silent::kHaveNone).empty();
-    };
-    for (const std::string& old : outdated_backups(names_of(*holders), *keep, now, is_whole)) {
-      if (old != name) failures += delete_everywhere(client, *holders, old);
-    }
-  }
-  if (json) {
-    print_json(parts_json(*holders, name));
-    print(warning, stderr);
-  } else {
-    print("backup " + name + "\n\n");
-    print_parts(*holders, name);
-    print(
-        warning +
-        "\nEach part was read back, and lies on its member's disk: copy them to another place.\n");
-  }
-  if (!failures.empty()) return std::unexpected("an old backup is left" + failures);
-  return {};
+  BackupRun run(client, *std::move(holders), options);
+  return folder ? run.pull_into(*folder) : run.leave_on_members();
 }
 
 Outcome list_backups(Client& client, bool json) {
   auto holders = survey(client);
   if (!holders) return std::unexpected(holders.error());
-  const std::vector<std::string> names = names_of(*holders);
   std::string silent;
   for (const Holder& holder : *holders) {
     if (!holder.told) silent += "; " + holder.name + " does not tell: " + holder.told.error();
   }
-  const Outcome outcome =
-      silent.empty() ? Outcome() : std::unexpected("the list is not complete" + silent);
-  if (names.empty() && !outcome) return outcome;
-  if (json) {
-    Json list = Json::array();
-    for (const std::string& name : names) {
-      list.push_back(parts_json(*holders, name));
-      list.back()["incomplete"] =
-          !lacking_parts(client, *holders, name, Silent::kHaveParts).empty();
-    }
-    print_json(list);
-    return outcome;
+  std::vector<std::pair<Json, std::string>> backups;
+  for (const std::string& name : names_of(*holders)) {
+    backups.emplace_back(parts_json(*holders, name),
+                         lacking_parts(client, *holders, name, Silent::kHaveParts));
   }
-  Table table({{"NAME"}, {"BYTES", kRight}, {"PARTS"}});
-  for (const std::string& name : names) {
-    uint64_t bytes = 0;
-    std::string members;
-    for (const Holder& holder : *holders) {
-      const Json* held = holder.find(name);
-      if (held == nullptr) continue;
-      bytes += held->at("bytes").get<uint64_t>();
-      members += (members.empty() ? "" : " ") + holder.name;
-      if (!holder.has_whole(name)) members += " (damaged)";
-    }
-    const std::string lacking = lacking_parts(client, *holders, name, Silent::kHaveParts);
-    if (!lacking.empty()) members += " (incomplete: lacks " + lacking + ")";
-    table.add({name, std::to_string(bytes), members});
+  if (!backups.empty() || silent.empty()) print_backups(std::move(backups), json);
+  if (!silent.empty()) return std::unexpected("the list is not complete" + silent);
+  return {};
+}
+
+Outcome list_pulled_backups(const BackupOptions& options) {
+  const auto folder = BackupFolder::open(options.to, BackupFolder::Use::kRead);
+  if (!folder) return std::unexpected(folder.error());
+  std::vector<std::pair<Json, std::string>> backups;
+  for (const auto& [name, manifest] : folder->backups()) {
+    backups.emplace_back(parts_json(*folder, name),
+                         manifest ? folder->lacking_parts(*manifest) : "a readable manifest");
   }
-  print(names.empty() ? "no backups\n" : table.to_string());
-  return outcome;
+  print_backups(std::move(backups), options.json);
+  return {};
+}
+
+Outcome delete_pulled_backup(const BackupOptions& options) {
+  auto folder = BackupFolder::open(options.to, BackupFolder::Use::kDelete);
+  if (!folder) return std::unexpected(folder.error());
+  if (!folder->backups().contains(options.name))
+    return std::unexpected(options.to + " has no backup '" + options.name + "'");
+  const size_t parts = parts_json(*folder, options.name)["parts"].size();
+  if (Outcome pruned = folder->prune({options.name}); !pruned) return pruned;
+  print_deleted(parts, options.json);
+  return {};
 }
 
 Outcome delete_backup(Client& client, const std::string& name, bool json) {
@@ -257,7 +375,7 @@ Outcome delete_backup(Client& client, const std::string& name, bool json) {
   }
   const std::string failures = delete_everywhere(client, *holders, name) + untold(*holders);
   if (!failures.empty()) return std::unexpected("not deleted everywhere" + failures);
-  json ? print_json({{"deleted_parts", held}}) : print("deleted " + counted(held, "part") + "\n");
+  print_deleted(held, json);
   return {};
 }
 

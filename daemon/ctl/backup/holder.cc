@@ -3,6 +3,8 @@
 #include <string_view>
 #include <utility>
 
+#include "daemon/ctl/wording.h"
+
 namespace torc::ctl {
 
 Holder::Told ask(const Client& client, const Holder& holder,
@@ -37,6 +39,13 @@ Holder::Told ask_at(Client& member, const Holder& holder, const std::vector<std:
     return std::unexpected(holder.address.numeric + " is now the address of " + me.dump());
   }
   return told;
+}
+
+std::expected<LiveRing, std::string> ring_of_part(const Client& client, const Holder& holder,
+                                                  const std::string& name) {
+  return ask(client, holder, {"ABOUT", name}).and_then([](const Holder::Json& told) {
+    return read_live_ring(text_field(told, "about"));
+  });
 }
 
 std::string delete_everywhere(const Client& client, std::vector<Holder>& holders,

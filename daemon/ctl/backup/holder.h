@@ -9,10 +9,9 @@
 #include <vector>
 
 #include "daemon/ctl/client.h"
+#include "daemon/ctl/ring_check.h"
 
 namespace torc::ctl {
-
-constexpr const char* kChangedWords = "the topology has changed meanwhile; start it again";
 
 // A daemon and the backups on its disk, or why it does not tell.
 struct Holder {
@@ -44,6 +43,10 @@ struct Holder {
 Holder::Told ask(const Client& client, const Holder& holder, const std::vector<std::string>& words);
 // The same over a connection to the holder, with the timeout that it has.
 Holder::Told ask_at(Client& member, const Holder& holder, const std::vector<std::string>& words);
+
+// Returns who owned the keys when the holder made its part of this backup.
+std::expected<LiveRing, std::string> ring_of_part(const Client& client, const Holder& holder,
+                                                  const std::string& name);
 
 // Returns the errors of the daemons that have the backup and cannot delete it.
 std::string delete_everywhere(const Client& client, std::vector<Holder>& holders,

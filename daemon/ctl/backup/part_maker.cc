@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <optional>
 #include <random>
 #include <thread>
@@ -21,12 +22,19 @@ constexpr std::array kHoldsMs = {500, 1000, 1500};
 constexpr int kHoldTimeoutS = 1;
 // The answer to CREATE comes when the whole part was read back.
 constexpr int kCreateTimeoutS = 3600;
+// A member gets so long to learn of an epoch that has just been decided, as during a move.
+constexpr int kEpochLooks = 5;
+constexpr auto kEpochLookInterval = std::chrono::milliseconds(200);
+constexpr const char* kOvertakenWords = "it took its checkpoint in an older epoch than the others";
 
 bool has_failed_with(const Holder& holder, std::string_view words) {
   return !holder.told && holder.told.error().ends_with(words);
 }
 bool has_lapsed(const Holder& holder) {
   return has_failed_with(holder, "has lapsed");
+}
+bool deserves_retry(const Holder& holder) {
+  return has_lapsed(holder) || has_failed_with(holder, kOvertakenWords);
 }
 bool has_met_other_run(const Holder& holder) {
   return has_failed_with(holder, "exists already") || has_failed_with(holder, "is being made");
@@ -36,29 +44,36 @@ bool has_met_other_run(const Holder& holder) {
 class PartMaker {
  public:
   PartMaker(Client& client, std::vector<Holder>& holders, const std::string& name, LiveRing ring,
-            const volatile std::sig_atomic_t& is_interrupted)
+            const std::atomic<bool>& is_interrupted)
       : client_(client),
         holders_(holders),
         name_(name),
         ring_(std::move(ring)),
         is_interrupted_(is_interrupted) {}
 
-  Outcome run() {
+  Outcome run(const TakePart& take) {
     prepare();
     for (const int hold_ms : kHoldsMs) {
       if (Outcome fit = judge(); !fit) return fit;
       if (Outcome tried = try_once(hold_ms); !tried) return tried;
-      if (hold_ms == kHoldsMs.back() || std::ranges::none_of(holders_, has_lapsed) ||
+      compare_parts();
+      if (hold_ms == kHoldsMs.back() || std::ranges::none_of(holders_, deserves_retry) ||
           std::ranges::any_of(holders_, has_met_other_run)) {
         break;
       }
+      part_rings_.clear();
       const std::string failures = delete_everywhere(client_, holders_, name_);
-      if (!failures.empty()) return std::unexpected("a hold has lapsed" + failures);
+      if (!failures.empty()) return std::unexpected("it has to begin again" + failures);
       for (Holder& holder : holders_) {
-        if (has_lapsed(holder)) holder.told = ask(client_, holder, {});
+        if (deserves_retry(holder)) holder.told = ask(client_, holder, {});
       }
       side_by_side(0, [this](size_t i) { prepare(holders_[i]); });
     }
+    if (Outcome fit = judge(); !fit || !take) return fit;
+    side_by_side(0, [&](size_t i) {
+      const Outcome taken = take(holders_[i], part_rings_[i]->me);
+      if (!taken) holders_[i].told = std::unexpected(taken.error());
+    });
     return judge();
   }
 
@@ -86,6 +101,8 @@ class PartMaker {
     }
   }
 
+  // Whether the parts are enough for the ring that the cluster has, or moves to. While data moves,
+  // no majority of its new owners may be left out: it could be past a cutover, and take writes.
   bool are_enough(bool with_stuck) const {
     std::vector<std::string> present;
     for (const Holder& holder : holders_) {
@@ -94,13 +111,44 @@ class PartMaker {
     return missing_parts(ring_.saved.table, present).empty();
   }
 
+  // Whether the parts are enough for their own ring. True until they are made.
+  bool can_be_restored() const {
+    std::vector<std::string> present;
+    const LiveRing* ring = nullptr;
+    for (size_t i = 0; i < part_rings_.size(); ++i) {
+      if (!holders_[i].told) continue;
+      ring = &*part_rings_[i];
+      present.push_back(ring->me);
+    }
+    return ring == nullptr || missing_parts(ring->saved.table, present).empty();
+  }
+
+  // Parts of different epochs do not fit together, so only those of the newest one stay.
+  void compare_parts() {
+    part_rings_.assign(holders_.size(), std::unexpected(""));
+    side_by_side(0, [this](size_t i) {
+      part_rings_[i] = ring_of_part(client_, holders_[i], name_);
+      if (!part_rings_[i]) holders_[i].told = std::unexpected(part_rings_[i].error());
+    });
+    uint64_t newest = 0;
+    for (const auto& ring : part_rings_) newest = std::max(newest, ring ? ring->epoch : 0);
+    side_by_side(0, [&](size_t i) {
+      if (part_rings_[i]->epoch == newest) return;
+      const Holder::Told left = ask(client_, holders_[i], {"DELETE", name_});
+      holders_[i].told = std::unexpected(left ? kOvertakenWords : left.error());
+    });
+  }
+
   void prepare(Holder& holder) { holder.told = ask(client_, holder, {"PREPARE", name_}); }
 
   void prepare() {
     side_by_side(0, [this](size_t i) {
       Holder& holder = holders_[i];
-      // Parts of different epochs do not fit together. It may have got this one since it was asked.
-      if (holder.epoch() < ring_.epoch) holder.told = ask(client_, holder, {});
+      for (int look = 0; look < kEpochLooks && holder.told && holder.epoch() < ring_.epoch;
+           ++look) {
+        std::this_thread::sleep_for(kEpochLookInterval);
+        holder.told = ask(client_, holder, {});
+      }
       if (holder.told && holder.epoch() < ring_.epoch) {
         holder.told = std::unexpected("it is in epoch " + std::to_string(holder.epoch()) +
                                       ", not " + std::to_string(ring_.epoch));
@@ -114,6 +162,7 @@ class PartMaker {
         print("waits up to 10 min for the disk of " + holder.name + ", whose part is needed\n",
               stderr);
         prepare(holder);
+        holder.is_stuck = !holder.told;
       } else {
         holder.told = std::unexpected("it waits for its disk");
       }
@@ -127,11 +176,10 @@ class PartMaker {
       for (Holder& holder : holders_) holder.may_have_made &= holder.told.has_value();
       return std::unexpected("another run makes a backup just now");
     }
-    if (is_interrupted_ != 0) return std::unexpected("interrupted");
-    if (std::ranges::any_of(holders_, [&](const Holder& h) { return h.epoch() > ring_.epoch; }))
-      return std::unexpected(kChangedWords);
-    if (!are_enough(true)) return std::unexpected(absent());
-    return {};
+    if (is_interrupted_) return std::unexpected("interrupted");
+    if (are_enough(true) && can_be_restored()) return {};
+    if (const std::string causes = absent(); !causes.empty()) return std::unexpected(causes);
+    return std::unexpected("members have joined meanwhile; start it again");
   }
 
   Outcome try_once(int hold_ms) {
@@ -176,28 +224,28 @@ class PartMaker {
   std::vector<Holder>& holders_;
   const std::string& name_;
   const LiveRing ring_;
-  const volatile std::sig_atomic_t& is_interrupted_;
+  const std::atomic<bool>& is_interrupted_;
+  std::vector<std::expected<LiveRing, std::string>> part_rings_;  // in the order of the holders
 };
 
 }  // namespace
 
-Outcome make_parts(Client& client, std::vector<Holder>& holders, const std::string& name,
-                   const volatile std::sig_atomic_t& is_interrupted, std::string& warning) {
-  auto before = fetch_ring(client);
-  if (!before) return std::unexpected(before.error());
-  const uint64_t epoch = before->epoch;
-  PartMaker maker(client, holders, name, *std::move(before), is_interrupted);
-  if (Outcome made = maker.run(); !made) return made;
-  const auto after = fetch_ring(client);
-  if (!after) return std::unexpected(after.error());
-  if (after->epoch != epoch) return std::unexpected(kChangedWords);
+std::expected<std::string, std::string> make_parts(Client& client, std::vector<Holder>& holders,
+                                                   const std::string& name,
+                                                   const std::atomic<bool>& is_interrupted,
+                                                   const TakePart& take) {
+  auto ring = fetch_ring(client);
+  if (!ring) return std::unexpected(ring.error());
+  PartMaker maker(client, holders, name, *std::move(ring), is_interrupted);
+  if (const Outcome made = maker.run(take); !made) return std::unexpected(made.error());
+  std::string warning;
   for (const Holder& holder : holders) {
     if (holder.told && holder.told->value("is_damaged", Holder::Json()) == true)
       warning += holder.name + " cannot read all of its data: its part is damaged likewise\n";
   }
   if (const std::string absent = maker.absent(); !absent.empty())
     warning += "it is whole without the part of " + absent + "\n";
-  return {};
+  return warning;
 }
 
 }  // namespace torc::ctl

@@ -2,7 +2,8 @@
 // its checkpoint before all hold their writes. It asks them side by side, on a thread for each.
 #pragma once
 
-#include <csignal>
+#include <atomic>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -11,9 +12,16 @@
 
 namespace torc::ctl {
 
-// Of the holders that have listed their backups. The error says why the backup would not be whole;
-// the caller deletes what there is of it. Lines about members without a part go to `warning`.
-Outcome make_parts(Client& client, std::vector<Holder>& holders, const std::string& name,
-                   const volatile std::sig_atomic_t& is_interrupted, std::string& warning);
+// Takes a part away from its holder, on that holder's thread. `owner` is the holder's name in the
+// part's ring. After an error the part does not count.
+using TakePart = std::function<Outcome(const Holder& holder, const std::string& owner)>;
+
+// Asks the holders that have listed their backups, and calls `take`, if there is one, for each
+// part. Returns lines about members without a sound part. The error says why the backup would not
+// be whole; the caller deletes what there is of it.
+std::expected<std::string, std::string> make_parts(Client& client, std::vector<Holder>& holders,
+                                                   const std::string& name,
+                                                   const std::atomic<bool>& is_interrupted,
+                                                   const TakePart& take);
 
 }  // namespace torc::ctl

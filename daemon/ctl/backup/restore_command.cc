@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/ctl/backup/backup_folder.h"
 #include "daemon/ctl/backup/backup_reader.h"
 #include "daemon/ctl/backup/group_restore.h"
 #include "daemon/ctl/backup/resume_advice.h"
@@ -205,7 +206,9 @@ Outcome restore(Client& client, const RestoreOptions& options) {
     return std::unexpected("a pattern has at most " + std::to_string(node::kPatternBytesMax) +
                            " bytes");
   }
-  const auto backup = BackupReader::open(options.dirs, options.is_partial);
+  const auto parts = PartDirs::find(options.dirs);
+  if (!parts) return std::unexpected(parts.error());
+  const auto backup = BackupReader::open(parts->dirs(), options.is_partial);
   if (!backup) return std::unexpected(backup.error());
   if (!options.merges && !options.overwrites) {
     const auto status = fetch_status(client);

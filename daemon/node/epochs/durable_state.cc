@@ -40,7 +40,8 @@ std::vector<std::string> DurableState::names() {
           std::string(ExpiryClock::kMajorityFloorName),
           std::string(AddressBook::kName),
           std::string(kTagsName),
-          std::string(LoginGuard::kName)};
+          std::string(LoginGuard::kName),
+          std::string(kBackupName)};
 }
 
 void DurableState::start() {
@@ -126,6 +127,7 @@ std::string DurableState::take(const storage::ReadMetaResult& stored) {
   addresses_ = stored.values[9].value_or("");
   tags_ = stored.values[10].value_or("");
   members_with_users_ = stored.values[11].value_or("");
+  last_backup_ = stored.values[12].value_or("");
   agreement_ = agreement.value_or("");
   return {};
 }

@@ -23,6 +23,7 @@ class DurableState {
   static constexpr std::string_view kTopologyName = "topology";    // TopologyRecord
   static constexpr std::string_view kAgreementName = "agreement";  // AcceptorState
   static constexpr std::string_view kTagsName = "tags";            // StoredTags
+  static constexpr std::string_view kBackupName = "last_backup";   // a durable_counter
 
   explicit DurableState(Runtime& runtime) : runtime_(runtime) {}
 
@@ -59,6 +60,8 @@ class DurableState {
   const std::string& addresses() const { return addresses_; }
   // Likewise of the TagDesk.
   const std::string& tags() const { return tags_; }
+  // Likewise of the BackupDesk.
+  const std::string& last_backup() const { return last_backup_; }
   // Likewise of the LoginGuard.
   const std::string& members_with_users() const { return members_with_users_; }
   // Nullopt when this daemon is not a member yet.
@@ -86,6 +89,7 @@ class DurableState {
   std::string agreement_;
   std::string addresses_;
   std::string tags_;
+  std::string last_backup_;
   std::string members_with_users_;
   std::optional<pb::TopologyRecord> topology_;
 };

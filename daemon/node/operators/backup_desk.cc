@@ -1,9 +1,13 @@
 #include "daemon/node/operators/backup_desk.h"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "daemon/node/base/util/durable_counter.h"
+#include "daemon/node/epochs/durable_state.h"
 #include "daemon/node/operators/ring_json.h"
+#include "storage/engine/file_checksum.h"
 
 namespace torc::node {
 namespace {
@@ -11,6 +15,8 @@ namespace {
 // The tool knows these two.
 constexpr const char* kOtherBackupWords = "another backup is being made";
 constexpr const char* kLapsedWords = "its hold on the writes has lapsed";
+// Scans wait behind each piece, and all requests wait while it is summed up.
+constexpr uint32_t kSummedBytesAtOnce = 1 << 20;
 
 storage::WriteMeta empty_write() {
   return {{}, {"backup"}};
@@ -26,8 +32,25 @@ Task<> drain_writes(Runtime& runtime) {
 using nlohmann::ordered_json;
 using storage::BackupStep;
 
+void BackupDesk::start(const std::string& stored) {
+  whole_at_s_ = decode_counter(stored);
+}
+
+std::optional<uint64_t> BackupDesk::age_s() const {
+  if (!whole_at_s_) return std::nullopt;
+  return std::max<int64_t>(time_.best_time_ms() / 1000 - static_cast<int64_t>(*whole_at_s_), 0);
+}
+
+// The tool tells an age and not a time, so that its own clock does not matter.
+void BackupDesk::note_whole_backup(uint32_t age_s) {
+  whole_at_s_ = std::max<int64_t>(time_.best_time_ms() / 1000 - age_s, 0);
+  runtime_.submit(
+      storage::WriteMeta{{{std::string(DurableState::kBackupName), encode_counter(*whole_at_s_)}}});
+}
+
 void BackupDesk::on_request(RequestId id, BackupRequest request) {
   if (request.hold_ms) return hold(id, request);
+  if (request.whole_age_s) note_whole_backup(*request.whole_age_s);
   if (request.step.kind == BackupStep::kCreate) {
     if (!creation_.empty() || (hold_ && hold_->id != request.id))
       return refuse(id, kOtherBackupWords);
@@ -35,16 +58,30 @@ void BackupDesk::on_request(RequestId id, BackupRequest request) {
   }
   if (steps_.size() == kRunningMax)
     return refuse(id, "too many requests about backups are running");
+  if (request.wants_checksum) return steps_.start(answer_checksum(id, std::move(request.step)));
   steps_.start(run(id, std::move(request.step)));
 }
 
+Task<> BackupDesk::answer_checksum(RequestId id, BackupStep step) {
+  storage::FileChecksum checksum;
+  for (step.bytes = kSummedBytesAtOnce;; step.offset += step.bytes) {
+    storage::StorageResult result = co_await result_of(runtime_, step);
+    if (!result.status.ok()) co_return answer(id, step.kind, std::move(result));
+    const std::string& piece = std::get<storage::BackupList>(result.value).text;
+    checksum.add(piece);
+    if (piece.size() < step.bytes) break;
+  }
+  runtime_.env.answer(id, TextReply{checksum.text()});
+}
+
 Task<> BackupDesk::run(RequestId id, BackupStep step) {
-  const bool flushes = step.kind == BackupStep::kPrepare;
-  if (flushes && obstacle() != nullptr) co_return refuse(id, obstacle());
-  const storage::StorageResult result = co_await result_of(runtime_, std::move(step));
+  const BackupStep::Kind kind = step.kind;
+  const bool flushes = kind == BackupStep::kPrepare;
+  if (flushes && disk_.is_doubtful) co_return refuse(id, kDoubtWords);
+  storage::StorageResult result = co_await result_of(runtime_, std::move(step));
   // A flush begins a new log, which lacks what a start needs until any write (logged_keys.h).
   if (flushes) runtime_.submit(empty_write());
-  answer(id, result);
+  answer(id, kind, std::move(result));
 }
 
 void BackupDesk::hold(RequestId id, const BackupRequest& request) {
@@ -70,9 +107,9 @@ void BackupDesk::release() {
 
 Task<> BackupDesk::create(RequestId id, BackupRequest request) {
   if (request.id != 0 && !hold_) co_return refuse(id, kLapsedWords);
-  if (obstacle() != nullptr) {
+  if (disk_.is_doubtful) {
     release();
-    co_return refuse(id, obstacle());
+    co_return refuse(id, kDoubtWords);
   }
   BackupStep& step = request.step;
   const std::string name =
@@ -80,7 +117,8 @@ Task<> BackupDesk::create(RequestId id, BackupRequest request) {
   // With the cluster, the epoch and the ring, a restore knows which parts are enough.
   step.about = "{\"backup\":" + name + ",\"backup_id\":\"" + std::to_string(request.id) +
                "\",\"expiry_lead_ms\":" + std::to_string(time_.expiry_lead_ms()) +
-               ",\"knows_time\":" + (time_.is_sure() ? "1," : "0,") + ring_.text().substr(1);
+               ",\"knows_time\":" + (time_.is_sure() ? "1," : "0,") +
+               ring_.present_text().substr(1);
   co_await drains_.join();
 
   step.kind = BackupStep::kDraft;
@@ -99,27 +137,26 @@ Task<> BackupDesk::create(RequestId id, BackupRequest request) {
   step.kind = BackupStep::kCheck;
   while (result.status.ok() && std::get<storage::BackupList>(result.value).is_draft)
     result = co_await result_of(runtime_, step);
-  answer(id, result);
-}
-
-const char* BackupDesk::obstacle() const {
-  // The owners that the backup names must have all data of their partitions.
-  if (cluster_.view->unsettled_count() > 0)
-    return "data is moving between members (torc migration); back up when it has moved";
-  return disk_.is_doubtful ? kDoubtWords : nullptr;
+  answer(id, step.kind, std::move(result));
 }
 
 void BackupDesk::refuse(RequestId id, std::string why) {
   runtime_.env.answer(id, ErrorReply{ErrorReply::kBusy, std::move(why)});
 }
 
-void BackupDesk::answer(RequestId id, const storage::StorageResult& result) {
+void BackupDesk::answer(RequestId id, BackupStep::Kind kind, storage::StorageResult result) {
   if (!result.status.ok()) {
     const bool is_full = result.status.code() == StatusCode::kDiskFull;
     return runtime_.env.answer(id, ErrorReply{is_full ? ErrorReply::kDiskFull : ErrorReply::kError,
                                               result.status.message()});
   }
-  const auto& list = std::get<storage::BackupList>(result.value);
+  auto& list = std::get<storage::BackupList>(result.value);
+  if (kind == BackupStep::kRead) return runtime_.env.answer(id, TextReply{std::move(list.text)});
+  if (kind == BackupStep::kFiles) {
+    nlohmann::json sizes = nlohmann::json::object();
+    for (const auto& file : list.backups) sizes[file.name] = file.bytes;
+    return runtime_.env.answer(id, TextReply{sizes.dump()});
+  }
   ordered_json backups = ordered_json::array();
   for (const auto& backup : list.backups) {
     backups.push_back(
@@ -131,8 +168,9 @@ void BackupDesk::answer(RequestId id, const storage::StorageResult& result) {
       {"epoch", cluster_.view->layout_epoch()},
       {"path", list.path},
       {"is_damaged", !disk_.unreadable.empty()},
+      {"sends_files", true},
       {"backups", std::move(backups)}};
-  if (!list.about.empty()) answer["about"] = list.about;
+  if (!list.text.empty()) answer["about"] = list.text;
   runtime_.env.answer(
       id, TextReply{answer.dump(-1, ' ', false, ordered_json::error_handler_t::replace)});
 }

@@ -1,7 +1,10 @@
 #include "daemon/node/operators/ring_json.h"
 
+#include <algorithm>
 #include <cassert>
+#include <map>
 #include <nlohmann/json.hpp>
+#include <ranges>
 
 #include "daemon/node/base/util/text.h"
 #include "daemon/node/operators/owners_reply.h"
@@ -13,12 +16,13 @@ using nlohmann::ordered_json;
 using placement::RingSnapshot;
 
 // Written by hand: a JSON document of a large ring takes ten times the memory of its text.
-std::string owners_json(const RingSnapshot& ring) {
+template <typename PositionsOf>
+std::string owners_json(uint32_t partitions, const PositionsOf& positions_of) {
   std::string text = "[";
-  for (uint32_t p = 0; p < ring.partitions(); ++p) {
+  for (uint32_t p = 0; p < partitions; ++p) {
     text += p == 0 ? "[" : ",[";
     bool is_first = true;
-    for (const placement::MemberIndex owner : ring.owners(p)) {
+    for (const auto owner : positions_of(p)) {
       if (!is_first) text += ',';
       text += std::to_string(owner);
       is_first = false;
@@ -26,6 +30,13 @@ std::string owners_json(const RingSnapshot& ring) {
     text += ']';
   }
   return text + "]";
+}
+
+std::string with_owners(const ordered_json& head, const std::string& owners) {
+  std::string text = head.dump(-1, ' ', false, ordered_json::error_handler_t::replace);
+  text.pop_back();
+  text.reserve(text.size() + owners.size() + 16);
+  return std::move(text.append(",\"owners\":").append(owners).append("}"));
 }
 
 }  // namespace
@@ -37,7 +48,7 @@ std::string RingJson::text(bool shows_seed) {
   if (made_for_ != view.digest()) {
     made_for_ = view.digest();
     table_digest_ = hex(ring.placement_digest());
-    owners_ = owners_json(ring);
+    owners_ = owners_json(ring.partitions(), [&ring](uint32_t p) { return ring.owners(p); });
   }
 
   ordered_json members = ordered_json::array();
@@ -66,10 +77,38 @@ std::string RingJson::text(bool shows_seed) {
   };
   head["hash"] = "xxh3-64";
   if (shows_seed) head["hash_seed"] = hex(body.parameters().hash_seed());
-  std::string text = head.dump(-1, ' ', false, ordered_json::error_handler_t::replace);
-  text.pop_back();
-  text.reserve(text.size() + owners_.size() + 16);
-  return std::move(text.append(",\"owners\":").append(owners_).append("}"));
+  return with_owners(head, owners_);
+}
+
+std::string RingJson::present_text() {
+  const ClusterView& view = *cluster_.view;
+  if (view.unsettled_count() == 0) return text();
+  const pb::TopologyBody& body = view.topology().body();
+  ordered_json members = ordered_json::array();
+  std::map<NodeId, size_t> positions;
+  std::string me = cluster_.name_of(cluster_.self);
+  for (const pb::TopologyMember& member : body.members()) {
+    const NodeId id{member.id()};
+    // A member and the daemon that takes its place have one name, but not the same partitions.
+    const std::string name = member.role() == pb::LEAVING ? view.distinct_name(id) : member.name();
+    if (id == cluster_.self) me = name;
+    positions[id] = members.size();
+    members.push_back({{"name", name}, {"id", id.to_string()}});
+  }
+  const ordered_json head = {
+      {"cluster_id", hex(body.cluster_id())},
+      {"epoch", view.layout_epoch()},
+      {"digest", hex(view.digest())},
+      {"me", me},
+      {"policy", body.parameters().policy()},
+      {"partitions", view.partitions()},
+      {"replication", std::max(view.ring().replication(), view.source_ring().replication())},
+      {"members", std::move(members)},
+  };
+  const auto positions_of = [&](uint32_t p) {
+    return view.owners(p) | std::views::transform([&](NodeId id) { return positions.at(id); });
+  };
+  return with_owners(head, owners_json(view.partitions(), positions_of));
 }
 
 }  // namespace torc::node

@@ -21,6 +21,9 @@ class RingJson {
   // About 12 bytes per partition with three owners: 0.8 MB for 65536 partitions. REQUIRES: the view
   // is set.
   std::string text(bool shows_seed = false);
+  // Like text(), but a partition that has not moved yet has the owners that it moves from. Only
+  // these are sure to have its data.
+  std::string present_text();
 
  private:
   const Runtime& runtime_;

@@ -140,6 +140,16 @@ void add_cluster_conditions(ConditionList& list, const ClusterView& view,
     list.add_of_cluster(Condition::kDependsOnRack, {}, dependence->text, dependence->advice);
 }
 
+// A member that was away has not been told of the last backup. Null if none knows of any.
+ordered_json backup_age_s(const StatusReplies& replies) {
+  ordered_json least;
+  for (const auto& [id, reply] : replies) {
+    if (reply.has_backup_age_s() && (least.is_null() || reply.backup_age_s() < least))
+      least = reply.backup_age_s();
+  }
+  return least;
+}
+
 }  // namespace
 
 std::string status_json(const Runtime& runtime, const ClusterState& cluster, const TimeState& time,
@@ -311,6 +321,7 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
       {"to_compare", std::min<uint64_t>(to_compare, body.parameters().partitions())},
       // Purging needs all owners of a partition.
       {"purge_waits_for", service.down},
+      {"backup_age_s", backup_age_s(replies)},
       {"alarms", conditions.alarms()},
       {"conditions", conditions.conditions()},
   };

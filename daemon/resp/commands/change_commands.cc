@@ -115,16 +115,15 @@ void autopilot(const Arguments& arguments, Connection&, Action& action) {
   request_document(request, action);
 }
 
-// [PREPARE name | HOLD id ms | RELEASE id | CREATE name [ID id] | DELETE name | ABOUT name]
 void backup(const Arguments& arguments, Connection&, Action& action) {
   using enum storage::BackupStep::Kind;
   const auto is = [&](std::string_view verb, size_t count) {
     return arguments.size() == count && equals_word(arguments[1], verb);
   };
   bool is_sound = true;
-  const auto number = [&](size_t index, int64_t max = INT64_MAX) {
-    const int64_t value = parse_integer(arguments[index]).value_or(0);
-    is_sound &= value > 0 && value <= max;
+  const auto number = [&](size_t index, int64_t max = INT64_MAX, int64_t min = 1) {
+    const int64_t value = parse_integer(arguments[index]).value_or(-1);
+    is_sound &= value >= min && value <= max;
     return value;
   };
   node::BackupRequest request;
@@ -137,9 +136,22 @@ void backup(const Arguments& arguments, Connection&, Action& action) {
   } else if (is("CREATE", 5) && equals_word(arguments[3], "ID")) {
     request.id = number(4);
     request.step = {.kind = kCreate, .name = std::string(arguments[2])};
+  } else if (is("DONE", 3)) {
+    request.whole_age_s = static_cast<uint32_t>(number(2, UINT32_MAX, 0));
+  } else if (is("CHECKSUM", 4)) {
+    request.wants_checksum = true;
+    request.step = {
+        .kind = kRead, .name = std::string(arguments[2]), .file = std::string(arguments[3])};
+  } else if (is("READ", 6)) {
+    request.step = {.kind = kRead,
+                    .name = std::string(arguments[2]),
+                    .file = std::string(arguments[3]),
+                    .offset = static_cast<uint64_t>(number(4, INT64_MAX, 0)),
+                    .bytes = static_cast<uint32_t>(number(5, storage::BackupStep::kReadBytesMax))};
   } else if (arguments.size() > 1) {
-    for (const auto& [verb, kind] : {std::pair("PREPARE", kPrepare), std::pair("CREATE", kCreate),
-                                     std::pair("DELETE", kDelete), std::pair("ABOUT", kAbout)}) {
+    for (const auto& [verb, kind] :
+         {std::pair("PREPARE", kPrepare), std::pair("CREATE", kCreate),
+          std::pair("DELETE", kDelete), std::pair("ABOUT", kAbout), std::pair("FILES", kFiles)}) {
       if (is(verb, 3)) request.step = {.kind = kind, .name = std::string(arguments[2])};
     }
     is_sound = request.step.kind != kList;
@@ -147,7 +159,8 @@ void backup(const Arguments& arguments, Connection&, Action& action) {
   if (!is_sound) {
     return answer_error(
         "ERR syntax error: TORC.BACKUP [PREPARE name | HOLD id ms | RELEASE id | "
-        "CREATE name [ID id] | DELETE name | ABOUT name]",
+        "CREATE name [ID id] | DELETE name | ABOUT name | FILES name | CHECKSUM name file | "
+        "READ name file offset bytes | DONE seconds]",
         action);
   }
   request_document(std::move(request), action);

@@ -42,6 +42,11 @@ void add_node(const MetricsSnapshot& snapshot, MetricFamilies& families) {
   families.gauge("torc_keys", "About how many live keys this daemon holds, as a replica.",
                  node.keys);
   families.gauge("torc_stored_bytes", "About how much space they take.", node.bytes);
+  if (node.backup_age_s) {
+    families.gauge("torc_backup_age_seconds",
+                   "Age of the last whole backup that this daemon was told of.",
+                   *node.backup_age_s);
+  }
   families.gauge("torc_alarms", "Current alarms.", node.alarms);
   families.begin(Type::Gauge, "torc_condition",
                  "1 while the condition holds, as this daemon sees it.");

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <optional>
@@ -56,6 +57,31 @@ TEST_CASE("checkpoints: a backup has the store as it was, and survives what the 
   CHECK(CheckpointReader::about(path).value() == "about it");
   const std::vector<Mutation> change{{"a", "3"}};
   CHECK_FALSE((*backup)->write(change, true).ok());
+}
+
+TEST_CASE("checkpoints: the files of a backup can be read in pieces, and no others") {
+  const TempDir temp;
+  const auto engine = RocksEngine::open(temp.data()).value();
+  const fs::path backups = engine->backup({BackupStep::kCreate, "monday", "about it"})->path;
+  fs::create_symlink("../../CURRENT", backups / "monday" / "link");
+  fs::create_directory_symlink("..", backups / "store");
+  const auto read = [&](const char* name, const char* file, uint64_t offset = 0) {
+    const auto piece = engine->backup(
+        {.kind = BackupStep::kRead, .name = name, .file = file, .offset = offset, .bytes = 5});
+    return piece ? piece->text : "refused";
+  };
+  const std::vector<std::string> files = names(engine->backup({BackupStep::kFiles, "monday"}));
+  CHECK(std::ranges::contains(files, "ABOUT"));
+  CHECK_FALSE(std::ranges::contains(files, "link"));
+  CHECK(read("monday", "ABOUT") == "about");
+  CHECK(read("monday", "ABOUT", 6) == "it");
+  CHECK(read("monday", "ABOUT", 100).empty());
+  for (const char* file : {"", "link", "missing", "..", "../../CURRENT", "../monday/ABOUT"})
+    CHECK(read("monday", file) == "refused");
+  for (const char* name : {"", "..", "store", "tuesday"}) {
+    CHECK(read(name, "CURRENT") == "refused");
+    CHECK_FALSE(engine->backup({BackupStep::kFiles, name}));
+  }
 }
 
 TEST_CASE("checkpoints: a draft becomes a backup only if its last block can be read, too") {

@@ -65,6 +65,7 @@ struct NodeMetrics {
   uint64_t bytes = 0;
   uint64_t uncompressed_bytes = 0;
   std::optional<uint64_t> room_for_moves{};  // bytes of the disk that data may move into
+  std::optional<uint64_t> backup_age_s{};    // of the last whole backup that it was told of
   uint64_t alarms = 0;
   ConditionBits conditions{};  // those of the alarms, and those of the cluster before they are one
   uint64_t partitions = 0;

@@ -497,6 +497,10 @@ struct BackupRequest {
   int64_t id = 0;  // of a hold, and of the parts that are created under it; 0: none
   // Instead of the step: holds the writes for so long at most. Zero releases them.
   std::optional<uint32_t> hold_ms{};
+  // With the step kRead: the answer is the checksum of the whole file.
+  bool wants_checksum = false;
+  // Before the step: the daemon notes that there is a whole backup of so long ago.
+  std::optional<uint32_t> whole_age_s{};
 
   static constexpr uint32_t kHoldMsMax = 1500;
 };
