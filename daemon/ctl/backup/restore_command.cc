@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/ctl/backup/backup_folder.h"
 #include "daemon/ctl/backup/backup_reader.h"
 #include "daemon/ctl/backup/resume_advice.h"
 #include "daemon/ctl/backup/stored_pieces.h"
@@ -133,7 +134,9 @@ Outcome restore(Client& client, const RestoreOptions& options) {
     return std::unexpected("a pattern has at most " + std::to_string(node::kPatternBytesMax) +
                            " bytes");
   }
-  const auto backup = BackupReader::open(options.dirs, options.is_partial);
+  const auto parts = PartDirs::find(options.dirs);
+  if (!parts) return std::unexpected(parts.error());
+  const auto backup = BackupReader::open(parts->dirs(), options.is_partial);
   if (!backup) return std::unexpected(backup.error());
   if (!options.merges && !options.overwrites) {
     const auto status = fetch_status(client);
