@@ -174,6 +174,30 @@ std::string racks_text(const Json& status) {
   return text;
 }
 
+// Of the largest partitions, and then what follows from them.
+std::vector<std::string> large_partition_lines(const Json& status) {
+  constexpr size_t kLinesMax = 3;
+  const Json all = status.value("large_partitions", Json());
+  if (!all.is_array() || all.empty() || !std::ranges::all_of(all, &Json::is_object)) return {};
+  std::vector<std::string> lines;
+  bool has_slots = false;
+  for (size_t i = 0; i < std::min(all.size(), kLinesMax); ++i) {
+    const Json& large = all[i];
+    const Json slots = large.value("slots", Json());
+    has_slots = slots.is_array() && slots.size() == 2;
+    lines.push_back("large      partition " + cell(large, "partition") +
+                    (has_slots ? " (slots " + slots[0].dump() + "-" + slots[1].dump() + ")" : "") +
+                    " takes " + bytes_text(large.value("bytes", Json())) + " on each of " +
+                    names_in(large.value("owners", Json::array())) + "; a usual one takes " +
+                    bytes_text(large.value("usual_bytes", Json())));
+  }
+  if (all.size() > kLinesMax)
+    lines.push_back("           --json lists " + std::to_string(all.size() - kLinesMax) + " more");
+  lines.push_back(std::string("           more members do not spread ") +
+                  (has_slots ? "the keys of one hash tag, or one collection" : "one collection"));
+  return lines;
+}
+
 // Two lines for each: what is wrong, and what to do.
 std::vector<std::string> condition_lines(const Json& status) {
   std::vector<std::string> lines;
@@ -205,6 +229,7 @@ Outcome status(Client& client, const Display& display) {
   say("placement  " + cell(*status, "policy") + ", " + cell(*status, "partitions") +
       " partitions, replication " + cell(*status, "replication"));
   if (const std::string racks = racks_text(*status); !racks.empty()) say("racks      " + racks);
+  for (const std::string& line : large_partition_lines(*status)) say(line);
   say("service    " + cell(*status, "service"));
   say("copies     " + copies_text(*status, is_moving));
   say("repair     " + repair_text(*status));

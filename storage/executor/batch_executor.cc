@@ -11,6 +11,7 @@
 #include "storage/engine/stored_number.h"
 #include "storage/executor/read_records.h"
 #include "storage/keys/key_codec.h"
+#include "storage/partitions/measure.h"
 #include "storage/partitions/purge.h"
 #include "storage/partitions/read_range.h"
 #include "storage/records/record.h"
@@ -216,7 +217,9 @@ StorageResult BatchExecutor::execute_scan(const StorageRequest& request) {
     return answer(request.tag, find_garbage(engine_, *find));
   }
   if (const auto* count = std::get_if<CountKeys>(&request.op)) {
-    return {request.tag, {}, keys_.count(engine_, *count)};
+    CountKeysResult counts = keys_.count(engine_, *count);
+    if (count->measures) counts.sizes = measure_partitions(engine_, count->partitions);
+    return {request.tag, {}, std::move(counts)};
   }
   if (const auto* backup = std::get_if<BackupStep>(&request.op)) {
     return answer(request.tag, engine_.backup(*backup));

@@ -1,6 +1,7 @@
 #include "storage/partitions/key_count.h"
 
 #include <algorithm>
+#include <cmath>
 
 #include "storage/keys/key_codec.h"
 #include "storage/records/record.h"
@@ -60,7 +61,11 @@ CountKeysResult KeyCount::count(Engine& engine, const CountKeys& request) {
   }
   forget_outdated(request);
   if (CountKeysResult known = sum_up(request); known.is_final) return known;
-  read(engine, request);
+  if (request.is_uneven) {
+    read_uneven(engine, request);
+  } else {
+    read(engine, request);
+  }
   ++steps_;
   return sum_up(request);
 }
@@ -92,24 +97,40 @@ void KeyCount::read(Engine& engine, const CountKeys& request) {
       if (neighbour.next != 0 || neighbour.is_damaged) break;
       ++last;
     }
-    read_run(engine, partitions[first], partitions[last], request.now_ms, work);
+    read_run(engine, partitions[first], partitions[last], request.now_ms, work, kWorkOfStep);
+    work += kWorkOfScan;
+  }
+}
+
+void KeyCount::read_uneven(Engine& engine, const CountKeys& request) {
+  std::vector<uint32_t> partitions = request.partitions;
+  std::erase_if(partitions, [this](uint32_t partition) { return known_[partition].is_done(); });
+  std::ranges::stable_sort(partitions, {},
+                           [this](uint32_t partition) { return known_[partition].next; });
+  uint64_t work = 0;
+  for (size_t i = 0; i < partitions.size() && work < kWorkOfStep; ++i) {
+    const uint64_t records =
+        std::max(kFirstSampleRecords, (kSampleGrowth - 1) * known_[partitions[i]].records);
+    read_run(engine, partitions[i], partitions[i], request.now_ms, work,
+             work + std::min(records * kWorkOfRecord, kWorkOfStep));
     work += kWorkOfScan;
   }
 }
 
 void KeyCount::read_run(Engine& engine, uint32_t first, uint32_t last, uint64_t now_ms,
-                        uint64_t& work) {
+                        uint64_t& work, uint64_t work_max) {
   uint32_t at = first;
   bool is_cut = false;
   const auto visit = [&](std::string_view engine_key, std::string_view encoded) {
     const auto key = decode_data_key(engine_key);
     if (!key) return true;
     // The next step can only begin where a position does.
-    is_cut = work >= kWorkOfStep && (key->partition != at || key->position != known_[at].next);
+    is_cut = work >= work_max && (key->partition != at || key->position != known_[at].next);
     while (at < key->partition) known_[at++].next = kPositionsEnd;
     known_[at].next = key->position;
     if (is_cut) return false;
     work += std::max<uint64_t>(kWorkOfRecord, engine_key.size() + encoded.size());
+    ++known_[at].records;
     if (!is_internal(key->key)) known_[at].add(database_of(key->key), encoded, now_ms);
     return true;
   };
@@ -122,6 +143,7 @@ void KeyCount::read_run(Engine& engine, uint32_t first, uint32_t last, uint64_t 
 }
 
 CountKeysResult KeyCount::sum_up(const CountKeys& request) const {
+  if (request.is_uneven) return sum_up_uneven(request);
   CountKeysResult result;
   KeyTally seen;
   uint64_t positions = 0;
@@ -137,8 +159,34 @@ CountKeysResult KeyCount::sum_up(const CountKeys& request) const {
   if (positions > 0 || positions_all == 0) result.all = seen.scaled(positions_all, positions);
   const bool is_large =
       seen.keys >= kSampleKeys && result.all && result.all->keys > request.exact_keys_max;
-  const bool is_busy = steps_ >= kSampleSteps && writes_ != writes_before_;
-  result.is_sample = !is_done && (is_large || is_busy);
+  result.is_sample = !is_done && (is_large || is_busy());
+  result.is_final = is_done || result.is_sample;
+  return result;
+}
+
+CountKeysResult KeyCount::sum_up_uneven(const CountKeys& request) const {
+  CountKeysResult result;
+  KeyTally all;
+  double variance = 0;  // of all.keys
+  bool is_done = true;
+  for (const uint32_t partition : request.partitions) {
+    const Known& known = known_[partition];
+    if (known.next == 0 && !known.is_damaged) return {};  // it may have nearly all keys
+    if (known.next == 0) continue;
+    const KeyTally estimate = known.tally.scaled(kPositionsEnd, known.next);
+    all += estimate;
+    result.counted.emplace_back(partition, estimate);
+    if (known.is_done()) continue;
+    is_done = false;
+    // Each key that was seen stands for so many. One more covers a sample without a live key.
+    const double weight = static_cast<double>(kPositionsEnd) / static_cast<double>(known.next);
+    variance += static_cast<double>(known.tally.keys + 1) * weight * (weight - 1);
+  }
+  result.all = all;
+  // A few live keys among many deleted ones are not worth reading all of these.
+  const double error_max = kUnevenErrorMax * static_cast<double>(std::max(all.keys, kStepRecords));
+  result.is_sample = !is_done && std::sqrt(variance) <= error_max &&
+                     (all.keys > request.exact_keys_max || is_busy());
   result.is_final = is_done || result.is_sample;
   return result;
 }

@@ -1,5 +1,7 @@
 #include "storage/partitions/purge.h"
 
+#include <algorithm>
+
 #include "storage/partitions/salvage.h"
 #include "storage/partitions/visit_records.h"
 #include "storage/records/reconcile.h"
@@ -61,16 +63,18 @@ Result<ReadDigestResult> read_digest(Engine& engine, const ReadDigest& request) 
   if (request.leaves == 0 || request.leaves > kLeavesMax) {
     return std::unexpected(Status(StatusCode::kInvalidArgument, "a digest needs 1 to 4096 leaves"));
   }
+  if (!request.slice.is_valid())
+    return std::unexpected(Status(StatusCode::kInvalidArgument, "no such slice"));
   ReadDigestResult result;
   PartitionDigest& digest = result.digest;
   digest.leaves.resize(request.leaves);
   const auto next = visit_records(
-      engine, request.partition, request.from, kPositionsEnd,
+      engine, request.partition, std::max(request.from, request.slice.begin()), request.slice.end(),
       [&] { return digest.bytes >= request.bytes_max; },
       [&](const StoredRecord& stored) {
         if (is_garbage(stored.record, request.swept)) return true;
-        digest.add(stored.key.position, stored.engine_key, stored.encoded, stored.record,
-                   request.mark, request.now_ms);
+        digest.add(request.slice.stretched(stored.key.position), stored.engine_key, stored.encoded,
+                   stored.record, request.mark, request.now_ms);
         return true;
       });
   if (!next) return std::unexpected(next.error());

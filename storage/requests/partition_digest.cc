@@ -93,9 +93,12 @@ void PartitionDigest::add(const PartitionDigest& other) {
   for (const auto& [key, hlc] : other.leftovers) note_leftover(leftovers, key, hlc);
 }
 
-uint64_t leaf_begin(size_t leaf, size_t leaves) {
-  // Rounded up, as add() rounds down.
-  return (leaf * kPositionsEnd + leaves - 1) / leaves;
+uint64_t Slice::begin() const {
+  return kPositionsEnd / count * index;
+}
+
+uint64_t Slice::end() const {
+  return begin() + kPositionsEnd / count;
 }
 
 }  // namespace torc::storage

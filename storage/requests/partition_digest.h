@@ -1,9 +1,11 @@
 // PartitionDigest: what a copy of a partition holds, in a few numbers, so that owners can compare
-// their copies. Each leaf stands for an equal part of the positions (key_codec.h) and is the sum of
-// the hashes of its records, so the order and the pieces in which they were read do not matter. A
-// version has one value, so the hashes leave the values out, and whether they were shed. Pure.
+// their copies. Each leaf stands for an equal part of a slice of the positions (key_codec.h) and is
+// the sum of the hashes of its records, so the order and the pieces in which they were read do not
+// matter. A version has one value, so the hashes leave the values out, and whether they were shed.
+// Pure.
 #pragma once
 
+#include <bit>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -20,6 +22,25 @@ namespace torc::storage {
 // by the key of its first page.
 constexpr uint64_t kInUse = UINT64_MAX;
 using Leftovers = std::map<std::string, uint64_t>;
+
+// One of `count` equal parts of the positions of a partition.
+struct Slice {
+  uint32_t index = 0;
+  uint32_t count = 1;  // a power of two
+
+  bool is_valid() const { return std::has_single_bit(count) && index < count; }
+  bool is_last() const { return index + 1 == count; }
+  uint64_t begin() const;
+  uint64_t end() const;
+  // REQUIRES: `parts` is a power of two, and the slice has so many positions.
+  Slice part(uint32_t number, uint32_t parts) const {
+    return {index * parts + number, count * parts};
+  }
+  // Where a position of the slice would lie if the slice were the whole partition.
+  uint32_t stretched(uint32_t position) const { return position * count; }
+
+  bool operator==(const Slice&) const = default;
+};
 
 struct PartitionDigest {
   struct Leaf {
@@ -43,7 +64,7 @@ struct PartitionDigest {
   uint64_t expired_bytes = 0;  // of values that can be shed
   Leftovers leftovers{};
 
-  // REQUIRES: there are leaves. `record` is what `encoded` holds.
+  // REQUIRES: there are leaves. `position` is stretched. `record` is what `encoded` holds.
   void add(uint32_t position, std::string_view engine_key, std::string_view encoded,
            const RecordView& record, const PurgeMark& mark, uint64_t now_ms = 0);
   // REQUIRES: as many leaves.
@@ -51,8 +72,5 @@ struct PartitionDigest {
 };
 
 constexpr uint32_t kLeavesMax = 4096;
-
-// The first position of a leaf; of the one behind the last, kPositionsEnd.
-uint64_t leaf_begin(size_t leaf, size_t leaves);
 
 }  // namespace torc::storage

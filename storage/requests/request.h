@@ -21,6 +21,7 @@
 #include "storage/records/garbage.h"
 #include "storage/requests/key_tally.h"
 #include "storage/requests/partition_digest.h"
+#include "storage/requests/partition_sizes.h"
 #include "storage/requests/range_keys.h"
 #include "storage/requests/record_block.h"
 
@@ -150,8 +151,7 @@ struct WriteMeta {
 };
 struct WriteMetaResult {};
 
-// How much is stored, about; it costs no reads. Keys lie in partitions by their hash, so each
-// partition that is held has about the same share.
+// How much is stored, about; it costs no reads.
 struct ReadUsage {};
 struct ReadUsageResult {
   uint64_t bytes = 0;  // on disk, and in memory until they are written there
@@ -165,10 +165,14 @@ struct CountKeys {
   uint64_t now_ms = 0;
   uint64_t exact_keys_max = 0;  // of more keys, a sample will do
   bool goes_on = false;         // with the count of the last step, at the same time
+  bool is_uneven = false;       // one partition tells nothing about the keys of another
+  bool measures = false;        // their sizes are wanted, too
 };
 struct CountKeysResult {
-  std::optional<KeyTally> all{};                         // estimated from what was read, if any
-  std::vector<std::pair<uint32_t, KeyTally>> counted{};  // partitions that were read whole
+  std::optional<KeyTally> all{};  // estimated from what was read, if any
+  // The partitions that were read whole. If they are uneven, also the estimates for the others.
+  std::vector<std::pair<uint32_t, KeyTally>> counted{};
+  std::optional<PartitionSizes> sizes{};
   bool is_final = false;
   bool is_sample = false;  // it is final, though more could be read
 };
@@ -249,7 +253,7 @@ struct MarkFlushes {
   bool is_disk_low = false;  // as in PurgeRecords
 };
 
-// What this copy of a partition holds, from a position on, until `bytes_max` were read.
+// What this copy holds in a slice of a partition, from a position on, until `bytes_max` were read.
 struct ReadDigest {
   uint32_t partition = 0;
   uint64_t from = 0;
@@ -258,10 +262,11 @@ struct ReadDigest {
   size_t bytes_max = 4 << 20;
   PurgeMark swept{};    // by another owner: its garbage is left out here, too
   uint64_t now_ms = 0;  // by which values count as expired
+  Slice slice{};
 };
 struct ReadDigestResult {
   PartitionDigest digest{};
-  uint64_t next = 0;  // the position to go on at; kPositionsEnd when the partition ends here
+  uint64_t next = 0;  // the position to go on at; the end of the slice when it ends here
   PurgeMark swept{};  // here
 };
 

@@ -57,7 +57,10 @@ struct Store {
   }
   CountKeysResult count(uint64_t now_ms = 0) {
     engine.visits = 0;
-    CountKeys request{.partitions = partitions, .now_ms = now_ms, .exact_keys_max = exact_keys_max};
+    CountKeys request{.partitions = partitions,
+                      .now_ms = now_ms,
+                      .exact_keys_max = exact_keys_max,
+                      .is_uneven = is_uneven};
     for (;; request.goes_on = true) {
       CountKeysResult result = keys.count(engine, request);
       if (result.is_final) return result;
@@ -70,6 +73,7 @@ struct Store {
   KeyCount keys;
   std::vector<uint32_t> partitions;
   uint64_t exact_keys_max = UINT64_MAX;
+  bool is_uneven = false;
   std::function<void()> between_steps = [] {};
 };
 
@@ -143,6 +147,26 @@ TEST_CASE("key count: a partition with a bad block is estimated, and is tried ag
   CHECK(static_cast<double>(store.tally().keys) == doctest::Approx(16'000).epsilon(0.03));
   store.engine.unreadable.clear();
   CHECK(store.tally().keys == 16'001);
+}
+
+TEST_CASE("key count: uneven partitions are sampled one by one, wherever the keys are") {
+  for (const uint32_t huge : {0, 200}) {
+    Store store(256);
+    store.is_uneven = true;
+    store.fill("spread", 10'000, value());
+    for (int k = 0; k < 140'000; ++k) store.put(huge, "tagged" + std::to_string(k), value());
+    store.exact_keys_max = 100'000;
+    const CountKeysResult counts = store.count();
+    CHECK(counts.is_sample);
+    CHECK(static_cast<double>(counts.all.value_or(KeyTally{}).keys) ==
+          doctest::Approx(150'000).epsilon(0.03));
+    REQUIRE(counts.counted.size() == 256);
+    CHECK(static_cast<double>(counts.counted[huge].second.keys) ==
+          doctest::Approx(140'000).epsilon(0.03));
+    CHECK(store.engine.visits < 50'000);
+    store.exact_keys_max = UINT64_MAX;
+    CHECK(store.tally().keys == 150'000);
+  }
 }
 
 }  // namespace

@@ -158,10 +158,24 @@ TEST_CASE(
   for (size_t leaf = 0; leaf < before.size(); ++leaf) {
     if (before[leaf] == after[leaf]) continue;
     ++differing;
-    CHECK(position_of("k7") >= leaf_begin(leaf, 16));
-    CHECK(position_of("k7") < leaf_begin(leaf + 1, 16));
+    const Slice slice{static_cast<uint32_t>(leaf), 16};
+    CHECK(position_of("k7") >= slice.begin());
+    CHECK(position_of("k7") < slice.end());
   }
   CHECK(differing == 1);
+}
+
+TEST_CASE("digest: a slice has the leaves that the whole partition has there") {
+  PurgeBench bench;
+  for (int k = 0; k < 200; ++k) bench.store("k" + std::to_string(k), value_of(5));
+  std::vector<PartitionDigest::Leaf> leaves;
+  for (uint32_t index = 0; index < 4; ++index) {
+    const ReadDigest request{.partition = kPartition, .leaves = 8, .slice = {index, 4}};
+    const auto read = bench.ask<ReadDigestResult>(request);
+    CHECK(read.next == request.slice.end());
+    leaves.append_range(read.digest.leaves);
+  }
+  CHECK(leaves == bench.digest(32).leaves);
 }
 
 TEST_CASE("digest: garbage is counted apart, as the mark says") {

@@ -26,7 +26,10 @@ Situation situation_of(const Runtime& runtime, const ClusterState& cluster, cons
     }
     if (const auto told = health.disks.find(id); told != health.disks.end())
       facts.disk = told->second;
-    if (id == cluster.self) facts.disk = {runtime.metrics.bytes, runtime.metrics.room_for_moves};
+    if (id == cluster.self) {
+      facts.disk = {runtime.metrics.bytes, runtime.metrics.room_for_moves,
+                    runtime.metrics.partition_sizes.large};
+    }
   }
   return situation;
 }

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "daemon/node/base/state/owners.h"
+#include "daemon/node/base/state/partition_bytes.h"
 #include "daemon/node/epochs/next_epoch.h"
 #include "daemon/node/health/availability.h"
 #include "daemon/node/identity/doubles.h"
@@ -254,15 +255,18 @@ class Rules {
   }
 
   std::vector<NodeId> without_room(const ClusterView& next) const {
-    uint64_t partition_bytes = 0;
-    for (const auto& [id, count] : owned_) {
+    BytesHeld held;
+    for (const auto& [id, count] : owned_) held[id] = {facts(id).disk.bytes, facts(id).disk.large};
+    const PartitionBytes told(view_, held);
+    storage::PartitionSizes sizes{.large = told.large()};
+    for (const auto& [id, bytes] : told.usual_by_owner()) {
       // One that receives holds more than it owns.
-      if (!receives(id)) partition_bytes = std::max(partition_bytes, facts(id).disk.bytes / count);
+      if (!receives(id)) sizes.usual = std::max(sizes.usual, static_cast<uint64_t>(bytes));
     }
     std::map<NodeId, uint64_t> needed;
     for (uint32_t partition = 0; partition < next.partitions(); ++partition) {
       for (const NodeId id : next.next_owners(partition)) {
-        if (next.is_new_owner(partition, id)) needed[id] += partition_bytes;
+        if (next.is_new_owner(partition, id)) needed[id] += sizes.of(partition);
       }
     }
     std::vector<NodeId> full;

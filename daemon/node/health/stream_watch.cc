@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/node/base/state/partition_bytes.h"
 #include "daemon/node/health/availability.h"
 
 namespace torc::node {
@@ -19,6 +20,7 @@ void StreamWatch::tell_findings(pb::StreamProbe& probe) const {
   for (const NodeId member : health_.flapping) probe.add_flapping(member.value);
   for (const NodeId member : health_.with_bad_links) probe.add_with_bad_links(member.value);
   probe.set_stored_bytes(runtime_.metrics.bytes);
+  tell_large_partitions(runtime_.metrics.partition_sizes.large, *probe.mutable_large_partitions());
   if (const auto room = runtime_.metrics.room_for_moves) probe.set_room_for_moves(*room);
   if (runtime_.users_digest) probe.set_users_digest(*runtime_.users_digest);
 }
@@ -34,8 +36,10 @@ void StreamWatch::take_findings(NodeId member, const pb::StreamProbe& probe) {
   take(probe.without_streams(), health_.others_without_streams);
   take(probe.flapping(), health_.others_flapping);
   take(probe.with_bad_links(), health_.others_with_bad_links);
-  if (probe.has_room_for_moves() && is_probed(member))
-    health_.disks[member] = {probe.stored_bytes(), probe.room_for_moves()};
+  if (probe.has_room_for_moves() && is_probed(member)) {
+    health_.disks[member] = {probe.stored_bytes(), probe.room_for_moves(),
+                             large_partitions_in(probe.large_partitions())};
+  }
 }
 
 void StreamWatch::on_probe(const pb::Envelope& message) {

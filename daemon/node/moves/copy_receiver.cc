@@ -197,21 +197,36 @@ std::vector<NodeId> CopyReceiver::sources_of(uint32_t partition,
   return sources_wanted(move, cluster_.self, copied, all, quorum_of(move));
 }
 
+// Each key needs the copy of the replaced member or those of a quorum, whatever other keys have.
+const std::string* CopyReceiver::resumed_behind(const Source& source, uint32_t partition) const {
+  if (source.stored.begun == partition) return &*source.stored.after;
+  const auto replaced =
+      std::ranges::find(sources_, replaced_by(move_of(partition), cluster_.self), &Source::id);
+  const bool has_begun = replaced != sources_.end() && replaced->stored.begun == partition;
+  return has_begun ? &*replaced->stored.after : nullptr;
+}
+
 void CopyReceiver::begin(Source& source, std::vector<uint32_t> partitions) {
   // What failed is asked for again when everything else has had its turn.
   const auto has_failed = [&](uint32_t partition) { return source.failed.contains(partition); };
   source.is_last_resort = std::ranges::all_of(partitions, has_failed);
   if (source.is_last_resort) source.failed = PartitionSet(cluster_.view->partitions());
   std::erase_if(partitions, has_failed);
+  const auto is_begun = [&](uint32_t partition) {
+    return resumed_behind(source, partition) != nullptr;
+  };
+  auto begun = std::ranges::find(partitions, source.stored.begun);
+  if (begun == partitions.end()) begun = std::ranges::find_if(partitions, is_begun);
+  std::optional<std::string> after;
+  if (begun != partitions.end()) {
+    // Only the first partition of a session can go on where it stopped, so the others wait.
+    const uint32_t first = *begun;
+    after = *resumed_behind(source, first);
+    std::erase_if(partitions, is_begun);
+    partitions.insert(partitions.begin(), first);
+  }
   if (partitions.size() > kSessionPartitionsMax) partitions.resize(kSessionPartitionsMax);
   for (const uint32_t partition : partitions) note_source(source, partition);
-  std::optional<std::string> after;
-  const Place& stored = source.stored;
-  const auto begun = std::ranges::find(partitions, stored.begun);
-  if (begun != partitions.end()) {
-    std::rotate(partitions.begin(), begun, begun + 1);  // goes on where it stopped
-    after = stored.after;
-  }
   source.session = std::make_unique<Session>(
       runtime_, CopyStream(++last_session_, std::move(partitions), std::move(after)));
   source.session->task = pull(source);

@@ -151,6 +151,9 @@ class CopyReceiver {
   // Those to copy a partition from next. One that could not read it is asked again only when the
   // others are not enough.
   std::vector<NodeId> sources_of(uint32_t partition, std::span<const Source* const> living) const;
+  // The key behind which the source goes on with the partition: where it has stopped, or else where
+  // the member has that this one replaces. Null: at the beginning.
+  const std::string* resumed_behind(const Source& source, uint32_t partition) const;
   void begin(Source& source, std::vector<uint32_t> partitions);
   Task<> pull(Source& source);
   // For the next block, when the disk and the rate allow it, until it is answered.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 #include <iterator>
+#include <map>
 #include <nlohmann/json.hpp>
 #include <ranges>
 #include <set>
@@ -61,33 +62,6 @@ ChangePlan::Shape shape_of(const pb::TopologyBody& body, const RingSnapshot& rin
   }
   return shape;
 }
-
-// The average bytes per partition.
-class PartitionBytes {
- public:
-  PartitionBytes(const ClusterView& view, const BytesHeld& held) {
-    double bytes = 0;
-    double partitions = 0;
-    for (const auto& [id, count] : view.owned_counts()) {
-      const auto said = held.find(id);
-      if (said == held.end()) continue;
-      by_id_[id] = static_cast<double>(said->second) / count;
-      bytes += static_cast<double>(said->second);
-      partitions += count;
-    }
-    if (partitions > 0) mean_ = bytes / partitions;
-  }
-
-  // Of this member, else of all that answered.
-  std::optional<double> of(NodeId id) const {
-    const auto found = by_id_.find(id);
-    return found != by_id_.end() ? found->second : mean_;
-  }
-
- private:
-  std::map<NodeId, double> by_id_;
-  std::optional<double> mean_;
-};
 
 class Planner {
  public:
@@ -153,11 +127,11 @@ class Planner {
       for (const NodeId owner : was) {
         Row& row = rows_[names_.at(owner.value)];
         ++row.member.partitions_before;
-        if (!size) size = bytes_.of(owner);
+        if (!size) size = bytes_.of(partition, owner);
         const bool has_heir = row.member.after && row.member.after->id() != owner.value;
         if (contains(is, owner) || has_heir) continue;
         ++row.member.out;
-        add(row.out, bytes_.of(owner));
+        add(row.out, bytes_.of(partition, owner));
       }
       for (const NodeId owner : is) {
         Row& row = rows_[names_.at(owner.value)];
@@ -182,7 +156,7 @@ class Planner {
         if (sources.empty())
           sources = sources_wanted(move, receiver, {}, living, read_quorum(move.from.size()));
         for (const NodeId source : sources)
-          streams[receiver][source] += bytes_.of(source).value_or(0);
+          streams[receiver][source] += bytes_.of(partition, source).value_or(0);
       }
     }
     double most = 0;

@@ -6,18 +6,15 @@
 #include <cstdint>
 #include <expected>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "daemon/node/base/state/partition_bytes.h"
 #include "daemon/node/epochs/next_epoch.h"
 
 namespace torc::node {
-
-// The bytes each member stores, before compression, for the members that answered.
-using BytesHeld = std::map<NodeId, uint64_t>;
 
 struct ChangePlan {
   struct Member {
@@ -29,7 +26,7 @@ struct ChangePlan {
     uint64_t partitions_after = 0;
     uint64_t in = 0;  // partitions
     uint64_t out = 0;
-    // Estimated from the members' average bytes per partition; no value if none answered.
+    // As PartitionBytes estimates them; no value if no member answered.
     std::optional<uint64_t> bytes_in{};
     std::optional<uint64_t> bytes_out{};
   };
@@ -55,7 +52,7 @@ struct ChangePlan {
   std::string warning{};                      // about what will be lost or missing; may be empty
 };
 
-// The error says why the change is impossible.
+// `held` is before compression. The error says why the change is impossible.
 std::expected<ChangePlan, std::string> plan_change(
     const ClusterView& view, const EpochChange& change, const BytesHeld& held,
     const std::function<bool(NodeId)>& runs = [](NodeId) { return true; });

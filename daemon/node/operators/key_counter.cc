@@ -27,12 +27,16 @@ void KeyCounter::step(bool goes_on) {
     now_ms_ = expiry_.past_ms();
   }
   const ClusterView& view = *cluster_.view;
-  storage::CountKeys request{.now_ms = now_ms_, .goes_on = goes_on};
+  storage::CountKeys request{.now_ms = now_ms_,
+                             .goes_on = goes_on,
+                             .is_uneven = view.follows_slots(),
+                             .measures = std::exchange(is_measure_due_, false)};
   for (uint32_t partition = 0; partition < view.partitions(); ++partition) {
     if (contains(view.owners(partition), cluster_.self)) request.partitions.push_back(partition);
   }
-  if (is_awaited())
-    request.exact_keys_max = kExactKeysMax * request.partitions.size() / view.partitions();
+  // Of uneven partitions, this daemon's may have all keys.
+  const uint64_t share = request.is_uneven ? view.partitions() : request.partitions.size();
+  if (is_awaited()) request.exact_keys_max = kExactKeysMax * share / view.partitions();
   is_running_ = true;
   runtime_.submit(*this, 0, std::move(request));
 }
@@ -42,11 +46,17 @@ void KeyCounter::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& re
   if (result.status.ok()) {
     const auto counts = std::make_shared<const storage::CountKeysResult>(
         std::get<storage::CountKeysResult>(std::move(result.value)));
+    if (counts->sizes) runtime_.metrics.partition_sizes = *counts->sizes;
+    const bool is_uneven = cluster_.view->follows_slots();
+    // Uneven partitions give no estimate before each has its sample.
+    if (is_uneven && !counts->all) return step(true);
     if (counts->all) runtime_.metrics.keys = counts->all->keys;
-    estimate_ = std::make_shared<const storage::CountKeysResult>(
-        storage::CountKeysResult{.all = counts->all});
+    estimate_ = is_uneven ? counts
+                          : std::make_shared<const storage::CountKeysResult>(
+                                storage::CountKeysResult{.all = counts->all});
     for (auto& [number, caller] : callers_) caller.counts = counts;
-    if (is_awaited() && !counts->is_final) return step(true);
+    const bool wants_end = is_awaited() || (is_uneven && callers_.empty());
+    if (wants_end && !counts->is_final) return step(true);
     if (is_awaited() && counts->is_sample) {
       sample_ = counts;
       sample_until_ = runtime_.now.at + kSampleAgeMax;
@@ -60,6 +70,7 @@ void KeyCounter::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& re
 void KeyCounter::on_deadline(uint64_t cookie) {
   if (cookie != kGaugeTimer) return answer(cookie);
   runtime_.deadlines.set(runtime_.now.at + kGaugeInterval, *this, kGaugeTimer);
+  is_measure_due_ = true;
   if (!is_running_) step(false);
 }
 

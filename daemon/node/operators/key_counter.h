@@ -1,7 +1,7 @@
 // KeyCounter: has storage count the live keys of the partitions that this daemon owns
 // (storage/partitions/key_count.h). A count runs only while a caller waits for it, and all callers
-// that came before it began share it. Beside that, one step now and then keeps the gauge near the
-// truth. Used by the StatusDesk.
+// that came before it began share it. Beside that, a sample now and then keeps the gauges of keys
+// and of the partitions' sizes near the truth. Used by the StatusDesk.
 #pragma once
 
 #include <chrono>
@@ -63,7 +63,9 @@ class KeyCounter final : public Part {
   uint64_t last_served_ = 0;  // by the count that runs
   uint64_t now_ms_ = 0;       // at which that judges lifetimes
   bool is_running_ = false;
-  Counts estimate_;  // of the last step, without the partitions, which may have changed
+  bool is_measure_due_ = false;
+  // Of the last step. It has no partitions, which may have changed, unless they are uneven.
+  Counts estimate_;
   Counts sample_;
   Instant sample_until_{};
 };

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "daemon/node/health/availability.h"
+#include "daemon/node/operators/store_sizes.h"
 
 namespace torc::node {
 namespace {
@@ -18,16 +19,24 @@ struct Copies {
   uint64_t copied = 0;
   uint64_t bytes = 0;  // stored for them
   uint64_t rate = 0;   // bytes/s
+  // By how many bytes the large ones exceed usual partitions: all, and those that are settled.
+  double excess = 0;
+  double settled_excess = 0;
 
   void add(const Copies& other) {
     total += other.total;
     copied += other.copied;
     bytes += other.bytes;
     rate += other.rate;
+    excess += other.excess;
+    settled_excess += other.settled_excess;
   }
-  // `mean` is what a partition holds.
+  // `mean` is what a usual partition holds.
   uint64_t bytes_left(double mean) const {
-    return static_cast<uint64_t>(static_cast<double>(total - copied) * mean);
+    if (copied == total) return 0;
+    const double stored_excess = static_cast<double>(bytes) - static_cast<double>(copied) * mean;
+    return static_cast<uint64_t>(static_cast<double>(total - copied) * mean + excess -
+                                 std::clamp(stored_excess, settled_excess, excess));
   }
   void fill_in(ordered_json& json, double mean, bool is_paused) const {
     const uint64_t left = bytes_left(mean);
@@ -45,21 +54,9 @@ struct Copies {
   }
 };
 
-// What a partition holds on average.
-double mean_bytes(const ClusterView& view, const StatusReplies& replies) {
-  double bytes = 0;
-  double partitions = 0;
-  for (const auto& [id, owned] : view.owned_counts()) {
-    const auto reply = replies.find(id);
-    if (reply == replies.end()) continue;
-    bytes += static_cast<double>(reply->second.uncompressed_bytes());
-    partitions += owned;
-  }
-  return partitions > 0 ? bytes / partitions : 0;
-}
-
 // What each member gets and has got, as the tables say: for members that cannot tell.
-std::map<NodeId, Copies> copies_in_tables(const ClusterView& view, double mean) {
+std::map<NodeId, Copies> copies_in_tables(const ClusterView& view, const PartitionBytes& sizes) {
+  const double mean = sizes.usual().value_or(0);
   std::map<NodeId, Copies> copies;
   for (uint32_t partition = 0; partition < view.partitions(); ++partition) {
     const bool is_settled = view.is_settled(partition);
@@ -67,10 +64,14 @@ std::map<NodeId, Copies> copies_in_tables(const ClusterView& view, double mean) 
       if (contains(view.former_owners(partition), next)) continue;
       ++copies[next].total;
       copies[next].copied += is_settled ? 1 : 0;
+      if (!sizes.large().contains(partition)) continue;
+      const double excess = std::max(static_cast<double>(sizes.large().at(partition)) - mean, 0.0);
+      copies[next].excess += excess;
+      if (is_settled) copies[next].settled_excess += excess;
     }
   }
   for (auto& [member, its] : copies)
-    its.bytes = static_cast<uint64_t>(static_cast<double>(its.copied) * mean);
+    its.bytes = static_cast<uint64_t>(static_cast<double>(its.copied) * mean + its.settled_excess);
   return copies;
 }
 
@@ -89,8 +90,9 @@ ordered_json transition_json(const ClusterState& cluster, const StatusReplies& r
   const ClusterView& view = *cluster.view;
   if (view.transition_id() == 0) return {};
   const bool is_paused = view.topology().body().parameters().migration_paused();
-  const double mean = mean_bytes(view, replies);
-  auto in_tables = copies_in_tables(view, mean);
+  const PartitionBytes sizes(view, bytes_to_send(replies));
+  const double mean = sizes.usual().value_or(0);
+  auto in_tables = copies_in_tables(view, sizes);
 
   Copies all;
   ordered_json members = ordered_json::array();

@@ -7,6 +7,7 @@
 
 #include "daemon/node/base/util/text.h"
 #include "daemon/node/health/availability.h"
+#include "daemon/node/operators/store_sizes.h"
 
 namespace torc::node {
 namespace {
@@ -108,12 +109,10 @@ std::string clock_objection(const ClusterState& cluster, const TimeState& time,
 std::expected<ChangePlan, ErrorReply> review_plan(const ClusterState& cluster,
                                                   const TimeState& time, const ChangeSteps& steps,
                                                   const StatusReplies& replies) {
-  BytesHeld held;
-  for (const auto& [id, reply] : replies) held.emplace(id, reply.uncompressed_bytes());
   const EpochChange change{.steps = steps};
   const ClusterView& view = *cluster.view;
   const auto runs = [&](NodeId id) { return cluster.is_live(id); };
-  auto made = plan_change(view, change, held, runs);
+  auto made = plan_change(view, change, bytes_to_send(replies), runs);
   std::string objection = liveness_objection(cluster, change);
   if (!made) {
     const bool is_busy = view.transition_id() != 0 && !may_interrupt(change);

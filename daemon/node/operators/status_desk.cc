@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "daemon/node/base/state/partition_bytes.h"
 #include "daemon/node/base/util/text.h"
 #include "daemon/node/epochs/autopilot.h"
 #include "daemon/node/health/availability.h"
@@ -219,6 +220,7 @@ pb::StatusReply StatusDesk::own_reply() {
   reply.set_keys(runtime_.metrics.keys);
   reply.set_bytes(runtime_.metrics.bytes);
   reply.set_uncompressed_bytes(runtime_.metrics.uncompressed_bytes);
+  tell_large_partitions(runtime_.metrics.partition_sizes.large, *reply.mutable_large_partitions());
   reply.set_unreadable(refusals_of(cluster_, time_, disk_).reads.bytes());
   tell_refusals(time_, disk_, reply);
   for (const NodeId member : health_.flapping) reply.add_flapping(member.value);

@@ -17,6 +17,7 @@
 #include "daemon/node/operators/migration_json.h"
 #include "daemon/node/operators/owners_reply.h"
 #include "daemon/node/operators/recovery_advice.h"
+#include "daemon/node/operators/store_sizes.h"
 
 namespace torc::node {
 namespace {
@@ -279,6 +280,7 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
       {"partitions", body.parameters().partitions()},
       {"replication", body.parameters().replication()},
       {"keys", keys ? ordered_json(keys->keys) : ordered_json()},  // as DBSIZE
+      {"large_partitions", large_partitions_json(view, replies)},
       {"me", cluster.name_of(cluster.self)},
       {"members", std::move(members)},
       {"removed", std::move(removed)},

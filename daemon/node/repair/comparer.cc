@@ -136,6 +136,9 @@ std::optional<uint32_t> Comparer::next_partition() {
                           first_expiry_ms_[partition] > std::max<uint64_t>(past_ms, 1);
     if (is_mine(partition) && !is_known) return partition;
   }
+  // Their time counts for the rest, or a large partition would be read without a pause.
+  if (std::ranges::any_of(rounds_, [](const Round& round) { return round.slices > 1; }))
+    return std::nullopt;
   next_ = 0;
   const Duration interval = runtime_.config.repair.pass_interval;
   pass_took_ = std::min(runtime_.now.at - pass_began_, pass_took_ * 2 + kShortPass);
@@ -182,7 +185,7 @@ bool Comparer::begin_next() {
   }
   const std::optional<uint32_t> partition = next_partition();
   if (!partition) {
-    timer_.wake_at(failed_.empty() ? pass_at_ : std::min(pass_at_, retry_at_));
+    if (next_ == 0) timer_.wake_at(failed_.empty() ? pass_at_ : std::min(pass_at_, retry_at_));
     return false;
   }
   if (has_round(*partition)) {
@@ -210,13 +213,28 @@ uint64_t Comparer::purge_hlc() {
   return storage::Hlc::from_ms(ms / kStep * kStep);
 }
 
+uint32_t Comparer::slices_of(uint32_t partition) const {
+  if (!knows_slices()) return 1;
+  uint64_t bytes = runtime_.metrics.partition_sizes.of(partition);
+  // This daemon may have missed most of it.
+  for (const NodeId owner : cluster_.view->owners(partition)) {
+    const auto disk = health_.disks.find(owner);
+    if (disk != health_.disks.end() && disk->second.large.contains(partition))
+      bytes = std::max(bytes, disk->second.large.at(partition));
+  }
+  const uint64_t wanted = bytes / runtime_.config.repair.slice_bytes + 1;
+  return static_cast<uint32_t>(std::bit_ceil(std::min<uint64_t>(wanted, kSlicesMax)));
+}
+
 void Comparer::begin(uint32_t partition) {
   const ClusterView& view = *cluster_.view;
   Round& round = rounds_.emplace_back(runtime_);
   round.partition = partition;
   round.epoch = view.epoch();
   round.writes = replica_.writes_of(partition);
+  round.began = runtime_.now.at;
   round.ends_at = runtime_.now.at + kRoundMax;
+  round.slices = slices_of(partition);
   round.owners = living_owners(partition);
   if (round.owners.empty()) return finish(round, Outcome::kFailed);
   const auto now_ms = expiry_.now_ms();
@@ -252,6 +270,11 @@ pb::Envelope Comparer::message_of(const Round& round) const {
     question.set_epoch(round.epoch);
     question.set_partition(round.partition);
     question.set_leaves(round.leaves);
+    if (round.slice.count > 1) {
+      question.set_slice(round.slice.index);
+      question.set_slices(round.slice.count);
+    }
+    question.set_is_from_memory(round.is_from_memory);
     question.set_purge_hlc(round.mark.hlc);
     question.set_purge_expired_ms(round.mark.expired_ms);
     question.set_swept_hlc(round.swept.hlc);
@@ -298,19 +321,58 @@ void Comparer::on_reply(const pb::Envelope& message) {
 
 Task<Comparer::Outcome> Comparer::compare(Round& round) {
   using enum Outcome;
+  if (round.slices > 1 && co_await is_remembered_equal(round)) co_return kEqual;
+  Outcome outcome = kEqual;
+  for (uint32_t index = 0; index < round.slices && outcome != kFailed; ++index) {
+    if (index > 0 && bucket_.free_at() > runtime_.now.at)
+      co_await wait_until(runtime_, bucket_.free_at());
+    round.ends_at = runtime_.now.at + kRoundMax;
+    const Outcome of_slice = co_await compare_slice(round, {index, round.slices});
+    if (round.is_given_up) co_return of_slice;
+    if (of_slice != kEqual) outcome = of_slice;
+  }
+  if (round.old_equal_slices == round.slices && can_purge(round)) queue_purge(round);
+  if (outcome == kUnequal) {
+    if (!round.is_suspected) healed_at_[round.partition] = replica_.writes_of(round.partition);
+    // The next round sees whether they are equal; once, or a busy partition would never end.
+    if (std::exchange(healed_, round.partition) != round.partition)
+      suspects_.insert(round.partition);
+  }
+  co_return outcome == kEqual && !round.left_out.empty() ? kUnequal : outcome;
+}
+
+Task<bool> Comparer::is_remembered_equal(Round& round) {
+  round.is_from_memory = true;
+  const bool is_told = co_await ask(round) && !round.refuser;
+  round.is_from_memory = false;
+  if (!is_told) co_return false;
+  Findings findings;
+  findings.add(round.comparison);
+  if (findings.has_differed || findings.has_garbage || !findings.is_swept_alike) co_return false;
+  round.findings = findings;
+  pass_bytes_ += round.comparison.bytes_max();
+  co_return true;
+}
+
+Task<Comparer::Outcome> Comparer::compare_slice(Round& round, storage::Slice slice) {
+  using enum Outcome;
   const Comparison& told = round.comparison;
+  round.slice = slice;
+  round.leaves = 1;
   while (co_await ask(round)) {
     if (round.refuser) {
       if (goes_on_without_refuser(round)) continue;
+      round.is_given_up = true;
       co_return kUnequal;
     }
     // Waste is read as fast as it was written, or it would pile up.
     const uint64_t waste = std::min(told.waste_bytes_max(), told.bytes_max());
     throttle_.take(bucket_, told.bytes_max() - (round.mark.hlc != 0 ? waste : 0));
+    round.is_given_up = round.is_damaged;
     if (round.is_damaged && round.left_out.empty()) co_return kUnequal;
     if (round.is_damaged) co_return co_await salvage(round);
-    round.differing = told.differing_leaves();
-    if (!round.differing.empty() && !told.is_swept_alike() && round.swept != told.swept_max()) {
+    const bool differs = !told.differing_leaves().empty();
+    if (differs && !told.is_swept_alike() && round.swept != told.swept_max()) {
       // An owner has missed a purge, and no repair could give its garbage back to the others.
       round.swept = told.swept_max();
       continue;
@@ -319,19 +381,31 @@ Task<Comparer::Outcome> Comparer::compare(Round& round) {
       pass_bytes_ += told.bytes_max();
       pass_waste_bytes_ += waste;
     }
-    const bool purges = queue_purge(round);
-    if (round.differing.empty()) co_return round.left_out.empty() ? kEqual : kUnequal;
+    round.findings.add(told);
     // Under load the newest records always differ. If they still do when they are old, they are
     // healed.
-    if ((is_routine(round) && told.is_old_equal()) ||
-        (purges && !runtime_.keeps(Rule::kEqualGarbage)))
+    if (!differs || (is_routine(round) && told.is_old_equal()) ||
+        (can_purge(round) && !runtime_.keeps(Rule::kEqualGarbage))) {
+      ++round.old_equal_slices;
       co_return kEqual;
+    }
     if (round.leaves > 1) co_return co_await heal(round);
     const uint64_t wanted = told.records_max() / kRecordsPerLeaf + 1;
     round.leaves =
         static_cast<uint32_t>(std::bit_ceil(std::clamp<uint64_t>(wanted, 2, storage::kLeavesMax)));
   }
   co_return kFailed;
+}
+
+Task<Comparer::Likeness> Comparer::compare_leaf(Round& round, storage::Slice leaf) {
+  if (!knows_slices()) co_return Likeness::kUnequal;
+  round.slice = leaf;
+  round.leaves = 2;  // with one, the owners would add it to their digest of the partition
+  if (!co_await ask(round) || round.refuser) co_return Likeness::kUnequal;
+  const Comparison& told = round.comparison;
+  round.findings.add(told);
+  if (told.differing_leaves().empty()) co_return Likeness::kEqual;
+  co_return told.is_old_equal() ? Likeness::kOldEqual : Likeness::kUnequal;
 }
 
 bool Comparer::is_routine(const Round& round) {
@@ -347,13 +421,13 @@ bool Comparer::is_routine(const Round& round) {
   return is_sound && round.mark.hlc != 0 && lag < runtime_.config.repair.purge_age;
 }
 
-bool Comparer::queue_purge(const Round& round) {
-  const Comparison& told = round.comparison;
-  const bool is_equal =
-      round.differing.empty() || told.is_old_equal() || !runtime_.keeps(Rule::kEqualGarbage);
-  const bool has_garbage = told.garbage_records() > 0 || !told.is_swept_alike();
-  if (!is_equal || !has_garbage || round.mark.hlc == 0 || !round.mark.covers(told.swept_max()))
-    return false;
+bool Comparer::can_purge(const Round& round) {
+  const Findings& found = round.findings;
+  return (found.has_garbage || !found.is_swept_alike) && round.mark.hlc != 0 &&
+         round.mark.covers(found.swept_max);
+}
+
+void Comparer::queue_purge(const Round& round) {
   std::erase_if(to_purge_, [&](const Round& old) { return old.partition == round.partition; });
   Round& purging = to_purge_.emplace_back(runtime_);
   purging.partition = round.partition;
@@ -362,46 +436,59 @@ bool Comparer::queue_purge(const Round& round) {
   purging.owners = round.owners;
   purging.mark = round.mark;
   // Above all that repairs on their way may have been read under.
-  purging.close = told.closed_max();
+  purging.close = round.findings.closed_max;
   timer_.wake_at(runtime_.now.at + kAskAgain);  // there is room for more rounds now
-  return true;
 }
 
 Task<Comparer::Outcome> Comparer::purge(Round& round) {
   round.close = purge_hlc();
+  round.began = runtime_.now.at;
   round.ends_at = runtime_.now.at + kRoundMax;
   if (!co_await ask(round)) co_return Outcome::kFailed;
   co_return round.refuser ? Outcome::kUnequal : Outcome::kEqual;
 }
 
 Task<Comparer::Outcome> Comparer::heal(Round& round) {
-  bool has_failed = false;
-  const auto goes_on = [&](const Reply& reply) {
-    has_failed |= !has_succeeded(reply);
-    return !has_failed && runtime_.now.at < round.ends_at;
-  };
-  // From the last leaf to the first; what lies behind one was compared.
-  for (const uint32_t leaf : round.differing | std::views::reverse) {
-    RangeQuery range{.keys_max = 2 * kRecordsPerLeaf, .left_out = round.left_out};
-    for (uint64_t position = storage::leaf_begin(leaf, round.leaves);
-         position < storage::leaf_begin(leaf + 1, round.leaves);) {
-      range.from = static_cast<uint32_t>(position);
-      const Reply reply = co_await healer_.find_differences(round.partition, range);
-      if (goes_on(reply)) {
-        const auto& found = std::get<ScanReply>(reply);
-        position = found.cursor;
-        range.after = found.after;
-        if (co_await healer_.heal(found.keys, round.left_out, kHealingMax, goes_on)) continue;
-      }
-      if (!has_failed || !disk_.unreadable.contains(round.partition)) co_return Outcome::kFailed;
-      if (!own_.contains(round.partition)) co_return Outcome::kUnequal;
-      co_return co_await salvage(round);
+  const storage::Slice slice = round.slice;
+  const uint32_t leaves = round.leaves;
+  const std::vector<uint32_t> differing = round.comparison.differing_leaves();
+  const bool was_old_equal = round.comparison.is_old_equal();
+  if (was_old_equal) ++round.old_equal_slices;
+  const bool may_differ = is_routine(round);  // in the newest records
+  Likeness worst = Likeness::kEqual;
+  for (const uint32_t number : differing | std::views::reverse) {
+    const storage::Slice leaf = slice.part(number, leaves);
+    if (may_differ && co_await compare_leaf(round, leaf) != Likeness::kUnequal) continue;
+    if (co_await heal_leaf(round, leaf)) {
+      worst = std::min(worst, co_await compare_leaf(round, leaf));
+      continue;
     }
+    if (runtime_.now.at >= round.ends_at || !disk_.unreadable.contains(round.partition))
+      co_return Outcome::kFailed;
+    round.is_given_up = true;
+    if (!own_.contains(round.partition)) co_return Outcome::kUnequal;
+    co_return co_await salvage(round);
   }
-  if (!round.is_suspected) healed_at_[round.partition] = replica_.writes_of(round.partition);
-  // The next round sees whether they are equal; once, or a busy partition would never end.
-  if (std::exchange(healed_, round.partition) != round.partition) suspects_.insert(round.partition);
-  co_return Outcome::kUnequal;
+  if (!was_old_equal && worst != Likeness::kUnequal) ++round.old_equal_slices;
+  const Likeness enough = may_differ ? Likeness::kOldEqual : Likeness::kEqual;
+  co_return worst >= enough ? Outcome::kEqual : Outcome::kUnequal;
+}
+
+Task<bool> Comparer::heal_leaf(Round& round, storage::Slice leaf) {
+  const auto goes_on = [&](const Reply& reply) {
+    return has_succeeded(reply) && runtime_.now.at < round.ends_at;
+  };
+  RangeQuery range{.keys_max = 2 * kRecordsPerLeaf, .left_out = round.left_out};
+  for (uint64_t position = leaf.begin(); position < leaf.end();) {
+    range.from = static_cast<uint32_t>(position);
+    const Reply reply = co_await healer_.find_differences(round.partition, range);
+    if (!goes_on(reply)) co_return false;
+    const auto& found = std::get<ScanReply>(reply);
+    position = found.cursor;
+    range.after = found.after;
+    if (!co_await healer_.heal(found.keys, round.left_out, kHealingMax, goes_on)) co_return false;
+  }
+  co_return true;
 }
 
 void Comparer::finish(const Round& round, Outcome outcome) {
@@ -409,18 +496,18 @@ void Comparer::finish(const Round& round, Outcome outcome) {
   if (outcome != Outcome::kEqual) {
     failed_.insert(round.partition);
     // By as long as it took: rounds that fail slowly must leave time for the other partitions.
-    retry_at_ += runtime_.now.at - (round.ends_at - kRoundMax);
+    retry_at_ += runtime_.now.at - round.began;
   }
-  // When garbage goes, the digests may be old.
-  if (outcome == Outcome::kEqual && !round.purges) {
+  // When garbage goes, the digests may be old. So may those of the first slices.
+  const bool is_fresh = !round.purges && !(round.is_suspected && round.slices > 1);
+  if (outcome == Outcome::kEqual && !round.purges) note_round(round);
+  if (outcome == Outcome::kEqual && is_fresh) {
     found_equal_.insert(round.partition);
-    note_round(round);
     if (!suspects_.contains(round.partition)) unproven_.erase(round.partition);
     const bool is_whole = round.owners.size() == cluster_.view->owners(round.partition).size();
-    if (is_whole && round.leaves == 1 && round.differing.empty() &&
-        round.comparison.is_swept_alike()) {
+    if (is_whole && !round.findings.has_differed && round.findings.is_swept_alike) {
       equal_at_[round.partition] = uint64_t{round.writes} + 1;
-      first_expiry_ms_[round.partition] = round.comparison.first_expiry_ms();
+      first_expiry_ms_[round.partition] = round.findings.first_expiry_ms;
     }
   }
   ended_.splice(ended_.end(), rounds_,

@@ -10,6 +10,12 @@
 //      compared, and each key that differs is healed;
 //   3. where all owners live and hold the same old records, they purge the garbage, a moment later
 //      (purge_fence.h).
+//
+// A large partition goes through steps 1 and 2 slice by slice, so no deadline and no second read
+// grows with it. The owners never read at the same moment, so the digests of a partition in which
+// old keys are overwritten all the time always differ. Each leaf that differs is therefore compared
+// again by itself, which takes too short a time for that. Step 3 needs only that each key was found
+// equal at some time after the owners closed.
 #pragma once
 
 #include <cstdint>
@@ -38,7 +44,8 @@ namespace torc::node {
 class Comparer {
  public:
   static constexpr Duration kAskAgain = std::chrono::milliseconds(100);
-  static constexpr Duration kRoundMax = std::chrono::seconds(30);
+  static constexpr Duration kRoundMax = std::chrono::seconds(30);  // for each slice
+  static constexpr uint32_t kSlicesMax = 1 << 18;  // so that each leaf of one is a slice again
   static constexpr Duration kOwnPatience = std::chrono::minutes(10);
   // At once, while there is garbage: on busy members a round mostly waits in their queues.
   static constexpr size_t kRoundsMax = 8;
@@ -106,6 +113,8 @@ class Comparer {
  private:
   // kUnequal: the copies may differ, but the round has done what it could.
   enum class Outcome { kEqual, kUnequal, kFailed };
+  // Of the copies in a slice. With kOldEqual, only records above the round's mark differ.
+  enum class Likeness { kUnequal, kOldEqual, kEqual };
   struct Round {
     explicit Round(Runtime& runtime) : timer(runtime) {}
 
@@ -117,14 +126,21 @@ class Comparer {
     storage::PurgeMark mark;       // none: nothing is purged
     storage::PurgeMark swept;      // by some owners only; the others leave that garbage out
     uint32_t writes = 0;           // of the partition here, when it began
+    uint32_t slices = 1;
+    // What the owners are asked for.
+    storage::Slice slice;
     uint32_t leaves = 1;
+    bool is_from_memory = false;
     std::optional<uint64_t> question;  // its number, while answers are awaited
     Comparison comparison;             // these answers
     NodeId refuser;                    // or an owner that has refused
     uint64_t close = 0;                // up to here before anything is purged
-    std::vector<uint32_t> differing;   // leaves
-    bool is_damaged = false;           // here; then this daemon is not among `owners`
-    bool is_suspected = false;         // anew, since it began
+    Findings findings;
+    uint32_t old_equal_slices = 0;  // in which all owners were found to hold the same old records
+    bool is_given_up = false;       // for an owner that cannot read the partition
+    Instant began;
+    bool is_damaged = false;    // here; then this daemon is not among `owners`
+    bool is_suspected = false;  // anew, since it began
     Instant ends_at;
     Timer timer;
     Task<> task;
@@ -138,28 +154,40 @@ class Comparer {
   void give_up_if(const std::function<bool(const Round&)>& holds);
   // After pass_delay, or after the pass that runs.
   void pass_soon();
-  // The next partition that this daemon has to compare; none: the pass is over.
+  // The next partition that this daemon has to compare; none: the pass is over, or waits for the
+  // rounds of large partitions.
   std::optional<uint32_t> next_partition();
   bool takes_part(NodeId member) const;
   // This daemon is the first living owner that reaches all others, or else the first.
   bool is_mine(uint32_t partition) const;
   std::vector<NodeId> living_owners(uint32_t partition) const;
+  uint32_t slices_of(uint32_t partition) const;
   void begin(uint32_t partition);
   Task<> run(Round& round);
   pb::Envelope message_of(const Round& round) const;
   // Until all owners have answered, or one has refused. False: the round's time is up.
   Task<bool> ask(Round& round);
+  // The previous release takes no notice of slices.
+  bool knows_slices() const { return cluster_.view->version() >= 12; }
   Task<Outcome> compare(Round& round);
+  // Whether all owners remember the same digest, so that none has to read.
+  Task<bool> is_remembered_equal(Round& round);
+  Task<Outcome> compare_slice(Round& round, storage::Slice slice);
+  Task<Likeness> compare_leaf(Round& round, storage::Slice leaf);
   // Leaves the refuser out. False: the round cannot go on without it.
   bool goes_on_without_refuser(Round& round);
   // Heals the keys that are left of the partition here.
   Task<Outcome> salvage(Round& round);
   // Whether differences in its newest records can only be writes on their way.
   bool is_routine(const Round& round);
-  // Whether its garbage goes, a moment later.
-  bool queue_purge(const Round& round);
-  // The keys that differ in its differing leaves.
+  // Whether it has found garbage that may go if the owners hold the same old records.
+  static bool can_purge(const Round& round);
+  // Its garbage goes a moment later.
+  void queue_purge(const Round& round);
+  // The keys that differ in the leaves that the owners have just told.
   Task<Outcome> heal(Round& round);
+  // False: that has failed, or the round's time is up.
+  Task<bool> heal_leaf(Round& round, storage::Slice leaf);
   // The time up to which garbage may go, and owners close.
   uint64_t purge_hlc();
   Task<Outcome> purge(Round& round);

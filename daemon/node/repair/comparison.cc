@@ -73,4 +73,13 @@ uint64_t Comparison::closed_max() const {
   return highest(replies_, [](const auto& reply) { return reply.closed(); });
 }
 
+void Findings::add(const Comparison& told) {
+  has_differed |= !told.differing_leaves().empty();
+  has_garbage |= told.garbage_records() > 0;
+  is_swept_alike &= told.is_swept_alike();
+  swept_max = std::max(swept_max, told.swept_max());
+  first_expiry_ms = std::min(first_expiry_ms, told.first_expiry_ms());
+  closed_max = std::max(closed_max, told.closed_max());
+}
+
 }  // namespace torc::node

@@ -41,4 +41,17 @@ class Comparison {
   std::map<NodeId, pb::DigestReply> replies_;
 };
 
+// What all comparisons of one round have shown together.
+struct Findings {
+  void add(const Comparison& told);
+
+  bool has_differed = false;
+  bool has_garbage = false;
+  // The rest is as in Comparison.
+  bool is_swept_alike = true;
+  storage::PurgeMark swept_max{};
+  uint64_t first_expiry_ms = UINT64_MAX;
+  uint64_t closed_max = 0;
+};
+
 }  // namespace torc::node

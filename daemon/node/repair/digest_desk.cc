@@ -16,10 +16,16 @@ pb::DigestReply::Status refusal_for(const Status& failed) {
 
 void DigestDesk::on_view_changed() {
   // Moving data changes partitions without the Replica.
-  if (cluster_.view->transition_id() != 0) remembered_.clear();
+  if (cluster_.view->transition_id() != 0) forget();
   garbage_.clear();
   remembered_.resize(cluster_.view->partitions());
   shedder_.start();
+}
+
+void DigestDesk::forget() {
+  remembered_.assign(remembered_.size(), {});
+  for (Order& order : orders_) order.is_outdated = true;
+  for (auto& [partition, sum] : sums_) sum.whole.is_outdated = true;
 }
 
 bool DigestDesk::owns(uint64_t epoch, uint32_t partition) const {
@@ -55,6 +61,7 @@ void DigestDesk::on_request(const pb::Envelope& message) {
               .round = purges ? purge.round() : question.round(),
               .epoch = purges ? purge.epoch() : question.epoch(),
               .partition = purges ? purge.partition() : question.partition(),
+              .slice = {question.slice(), std::max(question.slices(), 1u)},
               .mark = {purges ? purge.purge_hlc() : question.purge_hlc(),
                        purges ? purge.purge_expired_ms() : question.purge_expired_ms()},
               .swept_elsewhere = {question.swept_hlc(), question.swept_expired_ms()},
@@ -63,6 +70,7 @@ void DigestDesk::on_request(const pb::Envelope& message) {
     return other.round == order.round && other.sender == order.sender && other.purges == purges;
   });
   if (runs) return;  // it was asked again
+  if (!order.slice.is_valid()) return reply(order, pb::DigestReply::REFUSED);
   pb::DigestReply::Status status = check(order.sender, order.epoch, order.partition);
   if (status == pb::DigestReply::OK &&
       !is_closed(order.mark, purges ? purge.close() : question.purge_hlc())) {
@@ -77,6 +85,7 @@ void DigestDesk::on_request(const pb::Envelope& message) {
     order.has_old = known->mark == order.mark;
     return reply(order, pb::DigestReply::OK);
   }
+  if (question.is_from_memory()) return reply(order, pb::DigestReply::REFUSED);
   order.digest.leaves.resize(leaves);
   const bool waits = std::ranges::contains(orders_, order.partition, &Order::partition);
   orders_.push_back(std::move(order));
@@ -85,7 +94,8 @@ void DigestDesk::on_request(const pb::Envelope& message) {
 
 const DigestDesk::Remembered* DigestDesk::remembered(const Order& order, uint32_t leaves) const {
   const Remembered& known = remembered_[order.partition];
-  if (leaves != 1 || !known.is_valid || known.writes != order.writes) return nullptr;
+  if (leaves != 1 || order.slice.count != 1) return nullptr;
+  if (!known.is_valid || known.writes != order.writes) return nullptr;
   if (order.purges || order.swept_elsewhere.hlc != 0) return nullptr;
   if (runtime_.now.at - known.read_at >= runtime_.config.repair.scrub_interval) return nullptr;
   const bool is_unexpired = known.digest.first_expiry_ms >
@@ -104,29 +114,55 @@ Task<> DigestDesk::work_off(uint32_t partition) {
 
 Task<pb::DigestReply::Status> DigestDesk::read_digest(Order& order) {
   storage::ReadDigest piece{.partition = order.partition,
+                            .from = order.slice.begin(),
                             .leaves = static_cast<uint32_t>(order.digest.leaves.size()),
                             .mark = order.mark,
-                            .swept = order.swept_elsewhere};
-  while (piece.from < storage::kPositionsEnd) {
+                            .swept = order.swept_elsewhere,
+                            .slice = order.slice};
+  while (piece.from < order.slice.end()) {
     piece.now_ms = expiry_.past_ms();
     const storage::StorageResult result = co_await result_of(runtime_, piece);
     const auto* const read = std::get_if<storage::ReadDigestResult>(&result.value);
-    const bool is_end = read != nullptr && read->next >= storage::kPositionsEnd;
-    disk_.note_read(order.partition, result.status, is_end);
+    disk_.note_read(order.partition, result.status, false);
     if (!result.status.ok() || read == nullptr) co_return refusal_for(result.status);
     order.digest.add(read->digest);
     order.swept = read->swept;
     runtime_.metrics.compared_bytes += read->digest.bytes;
     piece.from = read->next;
   }
+  if (order.slice.count == 1) {
+    note_whole(order);
+  } else if (piece.leaves == 1) {
+    add_slice(order);
+  }
+  co_return pb::DigestReply::OK;
+}
+
+void DigestDesk::add_slice(const Order& order) {
+  auto sum = sums_.find(order.partition);
+  if (order.slice.index == 0) {
+    sum = sums_.insert_or_assign(order.partition, Sum{.whole = order}).first;
+  } else if (sum != sums_.end() && sum->second.next == order.slice &&
+             sum->second.whole.mark == order.mark) {
+    Order& whole = sum->second.whole;
+    whole.digest.add(order.digest);
+    whole.is_outdated |= order.swept != whole.swept || order.swept_elsewhere.hlc != 0;
+  } else {
+    return;  // it was asked for again, or by another owner
+  }
+  sum->second.next = {order.slice.index + 1, order.slice.count};
+  if (order.slice.is_last()) note_whole(sums_.extract(sum).mapped().whole);
+}
+
+void DigestDesk::note_whole(Order& order) {
+  disk_.note_read(order.partition, {}, true);
   leftovers_.note(order.partition, std::exchange(order.digest.leftovers, {}));
-  if (piece.leaves == 1 && order.swept_elsewhere.hlc == 0) {
+  if (order.digest.leaves.size() == 1 && order.swept_elsewhere.hlc == 0 && !order.is_outdated) {
     remembered_[order.partition] = {true,         order.writes, order.mark,
                                     order.digest, order.swept,  runtime_.now.at};
   }
   note_garbage(order);
   shedder_.note(order.partition, order.digest.expired_bytes);
-  co_return pb::DigestReply::OK;
 }
 
 void DigestDesk::note_garbage(const Order& order) {

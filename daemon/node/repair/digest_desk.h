@@ -1,6 +1,7 @@
 // DigestDesk: tells other owners what this daemon's copy of a partition holds, as a digest, and
 // purges what they have agreed on. A digest is remembered until the partition's next write, so an
-// idle partition is read once in a scrub interval. Driven by its Node; the local Comparer asks it
+// idle partition is read once in a scrub interval. Slices that are asked for in their order add up
+// to such a digest. Driven by its Node; the local Comparer asks it
 // like everyone else.
 #pragma once
 
@@ -49,7 +50,7 @@ class DigestDesk {
   std::vector<pb::Envelope> take_replies() { return std::exchange(replies_, {}); }
 
   void on_view_changed();
-  void forget() { remembered_.assign(remembered_.size(), {}); }
+  void forget();
 
  private:
   struct Order {
@@ -57,13 +58,15 @@ class DigestDesk {
     uint64_t round = 0;
     uint64_t epoch = 0;
     uint32_t partition = 0;
+    storage::Slice slice{};
     storage::PurgeMark mark{};
     storage::PurgeMark swept_elsewhere{};
     bool purges = false;
     uint32_t writes = 0;  // of the partition, when it began
     storage::PartitionDigest digest{};
     storage::PurgeMark swept{};
-    bool has_old = true;  // the digest was read under this mark
+    bool has_old = true;       // the digest was read under this mark
+    bool is_outdated = false;  // the digest must not be remembered
   };
   // Of one leaf.
   struct Remembered {
@@ -74,6 +77,11 @@ class DigestDesk {
     storage::PurgeMark swept{};
     Instant read_at{};
   };
+  // Of the first slices of a partition.
+  struct Sum {
+    Order whole;  // as if it had asked for all of them
+    storage::Slice next{};
+  };
 
   // OK when an order may begin.
   pb::DigestReply::Status check(const Address& sender, uint64_t epoch, uint32_t partition) const;
@@ -83,6 +91,9 @@ class DigestDesk {
   // Answers the orders of a partition, one after the other.
   Task<> work_off(uint32_t partition);
   Task<pb::DigestReply::Status> read_digest(Order& order);
+  void add_slice(const Order& order);
+  // The order has read all of its partition.
+  void note_whole(Order& order);
   void note_garbage(const Order& order);
   Task<pb::DigestReply::Status> purge(const Order& order);
   void reply(const Order& order, pb::DigestReply::Status status);
@@ -98,6 +109,7 @@ class DigestDesk {
   Shedder shedder_;
   std::list<Order> orders_;             // the first one of each partition runs
   std::vector<Remembered> remembered_;  // by partition
+  std::map<uint32_t, Sum> sums_;        // likewise
   // What the last digest has seen of it, so that a purge need not read the partition again.
   std::map<uint32_t, storage::PurgeRecords> garbage_;
   std::vector<pb::Envelope> replies_;

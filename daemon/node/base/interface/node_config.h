@@ -30,6 +30,8 @@ struct RepairConfig {
   Duration purge_hold = std::chrono::hours(3);
   // A partition that nobody writes is read again after so long, so that damage is found.
   Duration scrub_interval = std::chrono::days(7);
+  // A partition that takes more of the disk is compared in slices of at most this size.
+  uint64_t slice_bytes = 4 << 20;
   // Of the nearest expiries, while they are notified. Beyond it, partitions are read more often.
   size_t expiry_queue_bytes = 32 << 20;
 };

@@ -10,6 +10,7 @@
 #include "daemon/node/base/interface/condition_table.h"
 #include "daemon/node/base/util/latency.h"
 #include "membership/gossip.h"
+#include "storage/requests/partition_sizes.h"
 
 namespace torc::node {
 
@@ -64,6 +65,7 @@ struct NodeMetrics {
   uint64_t keys = 0;
   uint64_t bytes = 0;
   uint64_t uncompressed_bytes = 0;
+  storage::PartitionSizes partition_sizes{};
   std::optional<uint64_t> room_for_moves{};  // bytes of the disk that data may move into
   uint64_t alarms = 0;
   ConditionBits conditions{};  // those of the alarms, and those of the cluster before they are one

@@ -9,12 +9,14 @@
 
 #include "daemon/node/base/state/cluster_state.h"
 #include "daemon/node/base/state/refusals.h"
+#include "storage/requests/partition_sizes.h"
 
 namespace torc::node {
 
 struct DiskUse {
   uint64_t bytes = 0;
   std::optional<uint64_t> room{};  // for data that moves there; nullopt: unknown
+  storage::LargePartitions large{};
 };
 
 class HealthState {

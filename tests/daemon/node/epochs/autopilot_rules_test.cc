@@ -49,6 +49,12 @@ struct World {
   }
   MemberFacts& of(uint32_t n) { return situation.members[id_of(n)]; }
   void down(uint32_t n, Duration lasted = minutes(15)) { of(n) = {State::kDown, lasted}; }
+  // n2 tells of a large partition which all four members own but one.
+  void enlarge(uint32_t but) {
+    uint32_t partition = 0;
+    while (std::ranges::contains(view->owners(partition), id_of(but))) ++partition;
+    of(2).disk = {.bytes = 9000, .large = {{partition, 6000}}};
+  }
 
   // "n4 goes out", with "in 60 s" or the guard.
   std::string next() {
@@ -117,6 +123,8 @@ TEST_CASE("autopilot: when a member goes out") {
       {"two of three in its rack", 9, 3, [](World& w) { w.racks({"a", "a", "a", "b", "b", "b", "c", "c", "c"}); w.down(8, minutes(1)); w.down(9); }, "n9 goes out: rack_down"},
       {"a disk too small", 4, 3, [](World& w) { w.down(4); w.of(1).disk = {3000, 900}; }, "n4 goes out: no_room"},
       {"a disk large enough", 4, 3, [](World& w) { w.down(4); w.of(1).disk = {3000, 1100}; }, "n4 goes out"},
+      {"a large partition moves", 4, 3, [](World& w) { w.down(4); w.of(1).disk = {3000, 4000}; w.enlarge(1); }, "n4 goes out: no_room"},
+      {"a large partition stays", 4, 3, [](World& w) { w.down(4); w.of(1).disk = {9000, 1100}; w.enlarge(4); }, "n4 goes out"},
       {"the longest down first", 7, 5, [](World& w) { w.down(6, minutes(20)); w.down(7); }, "n6 goes out"},
       {"the move waits for the next", 7, 5, [](World& w) { w.down(6); w.down(7); w.steer(Kind::kOut, 6); }, "n7 goes out"},
       {"the move does not", 7, 5, [](World& w) { w.change({.steps = {.weights = {{"n7", 0}}}}); w.finish_move();

@@ -63,7 +63,7 @@ TEST_CASE("change plan: bytes are those of the member that gives, or nothing whe
   CHECK(!row(*silent, "n1").bytes_in);
 
   const uint64_t partitions = row(*silent, "n3").partitions_before;
-  const auto told = plan_change(*view, change, {{id_of(3), partitions * 100}, {id_of(1), 7}});
+  const auto told = plan_change(*view, change, {{id_of(3), {partitions * 100}}, {id_of(1), {7}}});
   REQUIRE(told);
   CHECK(row(*told, "n3").bytes_out == partitions * 100);
   CHECK(row(*told, "n1").bytes_in == row(*told, "n1").in * 100);
@@ -72,9 +72,25 @@ TEST_CASE("change plan: bytes are those of the member that gives, or nothing whe
 
   // Who did not say is taken for an average one.
   const uint64_t others = row(*silent, "n1").partitions_before;
-  const auto guessed = plan_change(*view, change, {{id_of(1), others * 50}});
+  const auto guessed = plan_change(*view, change, {{id_of(1), {others * 50}}});
   REQUIRE(guessed);
   CHECK(row(*guessed, "n3").bytes_out == partitions * 50);
+}
+
+TEST_CASE("change plan: a large partition counts for the member that gets it, and for the time") {
+  const auto view = joined(*founded(77, 1), {2, 3});
+  uint32_t large = 0;
+  while (view->owners(large)[0] != id_of(3)) ++large;
+  const uint64_t bytes = 60 * view->migration_rate();
+  const StoreBytes store{bytes + 100 * (view->owned_counts().at(id_of(3)) - 1), {{large, bytes}}};
+  const auto plan = plan_change(*view, steps({.leaves = {"n3"}}), {{id_of(3), store}});
+  REQUIRE(plan);
+  const bool goes_to_n1 = plan->next->next_owners(large)[0] == id_of(1);
+  const auto gets = row(*plan, goes_to_n1 ? "n1" : "n2");
+  const auto other = row(*plan, goes_to_n1 ? "n2" : "n1");
+  CHECK(gets.bytes_in == bytes + 100 * (gets.in - 1));
+  CHECK(other.bytes_in == 100 * other.in);
+  CHECK(plan->seconds == doctest::Approx(60).epsilon(0.01));
 }
 
 TEST_CASE("change plan: an heir has to be given all that its name owns") {
@@ -117,7 +133,7 @@ TEST_CASE("change plan: what cannot be committed is shown with the reason") {
 TEST_CASE("change plan: it takes as long as the member with most to copy, at the present rate") {
   const auto view = joined(*founded(77, 1), {2, 3});
   const uint64_t rate = view->migration_rate();
-  const auto plan = plan_change(*view, steps({.leaves = {"n3"}}), {{id_of(3), 60 * rate}});
+  const auto plan = plan_change(*view, steps({.leaves = {"n3"}}), {{id_of(3), {60 * rate}}});
   REQUIRE(plan);
   const uint64_t most = std::max(row(*plan, "n1").in, row(*plan, "n2").in);
   CHECK(plan->seconds == doctest::Approx(60.0 * static_cast<double>(most) /

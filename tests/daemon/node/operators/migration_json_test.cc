@@ -56,6 +56,24 @@ TEST_CASE("migration: what is left is counted in partitions, bytes and seconds")
   CHECK(transition["members"].size() == 1);
 }
 
+TEST_CASE("migration: what is left of a large partition counts with its own size") {
+  Moving bench;
+  const ClusterView& view = *bench.context.cluster.view;
+  uint32_t large = 0;
+  while (view.is_settled(large)) ++large;
+  for (auto& [member, reply] : bench.replies) {
+    reply.set_uncompressed_bytes(reply.uncompressed_bytes() + 9'000'000);
+    reply.set_bytes(reply.uncompressed_bytes() / 2);
+    reply.add_large_partitions()->set_partition(large);
+    reply.mutable_large_partitions(0)->set_bytes(9'001'000 / 2);
+  }
+  bench.newcomer().set_copies(view.unsettled_count());
+  bench.newcomer().set_copied(10);
+  bench.newcomer().set_copied_bytes(4'010'000);
+  CHECK(bench.told()["transition"]["bytes_total"].get<double>() ==
+        doctest::Approx(9e6 + 1000 * view.unsettled_count()).epsilon(0.001));
+}
+
 TEST_CASE("migration: a member that does not answer is waited for by its name") {
   Moving bench;
   const json transition = bench.told()["transition"];
