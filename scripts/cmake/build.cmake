@@ -14,7 +14,8 @@ if(PROJECT_IS_TOP_LEVEL)
   add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}=..)
   find_program(MOLD mold)
   if(MOLD)
-    add_link_options(-fuse-ld=mold)
+    # The mold of Debian 13 cannot read the script by which GCC adds libatomic, and torc does not use that library.
+    add_link_options(-fuse-ld=mold $<$<CXX_COMPILER_ID:GNU>:-fno-link-libatomic>)
   endif()
 endif()
 
