@@ -50,7 +50,7 @@ add_executable(agreement_soak membership/agreement_soak_main.cc membership/agree
 torc_unit(agreement_soak WARM)
 target_link_libraries(agreement_soak PRIVATE torc_membership)
 torc_tests(placement torc_placement)
-torc_tests(storage torc_storage torc_rocks)
+torc_tests(storage torc_storage torc_rocks torc_rocksdb)
 torc_tests(daemon torc_start torc_ctl)
 # They compare the manual, or the list of rules, with the code.
 set_source_files_properties(daemon/main/config_test.cc daemon/node/base/conditions_test.cc scenarios/rule_list_test.cc
@@ -79,7 +79,7 @@ endif()
 add_executable(copy_bench bench/copy_bench.cc)
 target_link_libraries(copy_bench PRIVATE torc_flags torc_rocks)
 add_executable(memtable_bench EXCLUDE_FROM_ALL bench/memtable_bench.cc)
-target_link_libraries(memtable_bench PRIVATE torc_flags torc_rocks PkgConfig::JEMALLOC)
+target_link_libraries(memtable_bench PRIVATE torc_flags torc_rocks torc_rocksdb PkgConfig::JEMALLOC)
 add_executable(load_bench EXCLUDE_FROM_ALL bench/load_bench.cc)
 target_link_libraries(load_bench PRIVATE torc_flags torc_shell PkgConfig::HIREDIS)
 add_executable(hot_path EXCLUDE_FROM_ALL bench/hot_path.cc)

@@ -36,9 +36,9 @@
 #include "daemon/version.h"
 #include "storage/engine/remedy.h"
 #include "storage/executor/batch_executor.h"
-#include "storage/rocks/background_jobs.h"
 #include "storage/rocks/checkpoint_reader.h"
 #include "storage/rocks/data_dir.h"
+#include "storage/rocks/process_end.h"
 #include "storage/rocks/rocks_engine.h"
 
 namespace torc {

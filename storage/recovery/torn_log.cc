@@ -2,8 +2,8 @@
 
 #include <string>
 
-#include "storage/rocks/background_jobs.h"
 #include "storage/rocks/memtables.h"
+#include "storage/rocks/process_end.h"
 #include "storage/rocks/rocks_status.h"
 #include "storage/rocks/store_files.h"
 
@@ -24,7 +24,7 @@ Status TornLog::note_sync(const rocksdb::Status& outcome) {
     const std::string path = text.substr(0, text.rfind(": "));
     if (path.ends_with(".log")) tear(number_of_log(path));
   } else if (outcome.IsIOError() && ignores_errors_) {
-    end_process(outcome);
+    end_process(outcome.ToString());
   }
   return from_rocks(outcome);
 }

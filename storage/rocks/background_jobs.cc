@@ -1,11 +1,8 @@
 #include "storage/rocks/background_jobs.h"
 
 #include <sys/resource.h>
-#include <unistd.h>
 
-#include <cstdio>
-#include <cstdlib>
-#include <string>
+#include "storage/rocks/process_end.h"
 
 namespace torc::storage {
 
@@ -55,24 +52,7 @@ void BackgroundJobs::OnBackgroundError(rocksdb::BackgroundErrorReason reason,
       reason != rocksdb::BackgroundErrorReason::kCompaction)
     *error = {*error, error->IsNoSpace() ? Severity::kHardError : Severity::kFatalError};
   // TableDamage is asked first, and has taken back the error of a compaction that met damage.
-  if (error->severity() >= Severity::kFatalError) end_process(*error);
-}
-
-namespace {
-void (*last_words)(const std::string&) = [](const std::string& words) {
-  std::fprintf(stderr, "%s\n", words.c_str());
-};
-}  // namespace
-
-void set_last_words(void (*say)(const std::string&)) {
-  last_words = say;
-}
-
-void end_process(const rocksdb::Status& error) {
-  ::alarm(5);  // ends the process if standard error hangs
-  last_words("torcd: ends, since its store takes no more writes; start it again: " +
-             error.ToString());
-  std::_Exit(EXIT_FAILURE);
+  if (error->severity() >= Severity::kFatalError) end_process(error->ToString());
 }
 
 }  // namespace torc::storage

@@ -1,5 +1,5 @@
-// BackgroundJobs: the priority of RocksDB's compactions, and the end of a process whose store takes
-// no more writes. Called from RocksDB's threads. Used by RocksEngine only.
+// BackgroundJobs: the priority of RocksDB's compactions, and which errors of its jobs end the
+// process. Called from RocksDB's threads. Used by RocksEngine only.
 #pragma once
 
 #include <rocksdb/listener.h>
@@ -29,13 +29,5 @@ class BackgroundJobs : public rocksdb::EventListener {
   EngineFigures figures_;  // but for the flushes
   std::atomic<uint64_t> flushes_ = 0;
 };
-
-// After some errors, as when it could not open a file or read a new table back, a store takes no
-// writes until it is opened again. The daemon would live, vote and own data, and store nothing, so
-// it ends, as by kill -9: its logs hold what was acknowledged, and it can be started again.
-[[noreturn]] void end_process(const rocksdb::Status& error);
-// How end_process() says why, from any thread; by default as a line on standard error. REQUIRES: no
-// store is open.
-void set_last_words(void (*say)(const std::string&));
 
 }  // namespace torc::storage

@@ -11,6 +11,9 @@
 #include "storage/rocks/rocks_internals.h"
 
 namespace torc::storage {
+
+#ifdef TORC_KNOWS_ROCKS_INTERNALS
+
 namespace {
 
 // A small record takes about as much, with its key.
@@ -179,5 +182,17 @@ UpcomingKeys::UpcomingKeys(std::span<const std::string_view> keys) {
 UpcomingKeys::~UpcomingKeys() {
   upcoming_keys = {};
 }
+
+#else
+
+std::shared_ptr<rocksdb::MemTableRepFactory> hash_memtables(size_t /*memtable_bytes*/) {
+  return std::make_shared<rocksdb::SkipListFactory>();
+}
+
+UpcomingKeys::UpcomingKeys(std::span<const std::string_view> /*keys*/) {}
+
+UpcomingKeys::~UpcomingKeys() = default;
+
+#endif
 
 }  // namespace torc::storage

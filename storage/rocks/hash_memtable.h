@@ -12,8 +12,9 @@
 
 namespace torc::storage {
 
-// For memtables of about so many bytes. REQUIRES: keys are ordered by their bytes, and
-// allow_concurrent_memtable_write is off.
+// For memtables of about so many bytes. With a version of RocksDB that rocks_internals.h does not
+// know, they are RocksDB's skip lists.
+// REQUIRES: keys are ordered by their bytes, and allow_concurrent_memtable_write is off.
 std::shared_ptr<rocksdb::MemTableRepFactory> hash_memtables(size_t memtable_bytes);
 
 // While it lives, memtables expect this thread to insert these keys, in about this order, and load

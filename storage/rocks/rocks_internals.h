@@ -1,6 +1,6 @@
-// What a memtable needs of RocksDB, and its public headers leave out. All of it is true of one
-// version only: for another, compare it with db/lookup_key.h, memory/arena.h and MemTable::Add().
-// Used by the hash memtable only.
+// What a memtable needs of RocksDB, and its public headers leave out. It is declared only for the
+// version that it was checked against: for another, compare it with db/lookup_key.h, memory/arena.h
+// and MemTable::Add(). Used by the hash memtable and its test only.
 #pragma once
 
 #include <rocksdb/memtablerep.h>
@@ -10,9 +10,8 @@
 #include <cstring>
 #include <string_view>
 
-#if ROCKSDB_MAJOR != 7 || ROCKSDB_MINOR != 8
-#error "torc needs RocksDB 7.8: storage/rocks/rocks_internals.h declares parts of that version"
-#endif
+#if ROCKSDB_MAJOR == 7 && ROCKSDB_MINOR == 8
+#define TORC_KNOWS_ROCKS_INTERNALS
 
 namespace ROCKSDB_NAMESPACE {
 
@@ -35,3 +34,5 @@ inline std::string_view internal_key_of(const rocksdb::LookupKey& key) {
 }
 
 }  // namespace torc::storage
+
+#endif

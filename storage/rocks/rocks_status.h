@@ -21,10 +21,17 @@ inline Status from_rocks(const rocksdb::Status& status) {
     if (const size_t at = text.find(".ldb: "); at != std::string::npos) text.replace(at, 4, ".sst");
     // "file is too short (N bytes) to be an sstablePATH": N can be the size that it should have.
     // Later versions say "... mismatch between expected N and file system M sstable: PATH".
+    constexpr std::string_view kLostEnd = "Corruption: a table has lost its end: ";
     constexpr std::string_view kEnd = " sstable";
     if (const size_t at = text.find(kEnd); at != std::string::npos) {
       text.erase(0, text.find_first_not_of(": ", at + kEnd.size()));
-      text.insert(0, "Corruption: a table has lost its end: ");
+      text.insert(0, kLostEnd);
+    }
+    // Version 9.10 says "Sst file size mismatch: PATH. Expected N, actual size M" for the same.
+    constexpr std::string_view kMismatch = "Corruption: Sst file size mismatch: ";
+    if (text.starts_with(kMismatch) && text.contains(". Expected ")) {
+      text.erase(text.rfind(". Expected "));
+      text.replace(0, kMismatch.size(), kLostEnd);
     }
     // Each table of a wrong size has a line.
     if (text.ends_with('\n')) text.pop_back();

@@ -20,6 +20,7 @@
 #include "storage/rocks/checkpoint_reader.h"
 #include "storage/rocks/data_dir.h"
 #include "storage/rocks/rocks_engine.h"
+#include "storage/rocks/rocks_open.h"
 #include "tests/storage/temp_dir.h"
 
 namespace torc::storage::table_damage_test {
@@ -171,9 +172,8 @@ TEST_CASE("rocks engine: writes go on although a flush has put the write stop ba
   options.level0_file_num_compaction_trigger = 2;
   options.level0_slowdown_writes_trigger = options.level0_stop_writes_trigger = 3;
   options.listeners.push_back(jobs);
-  rocksdb::DB* opened = nullptr;
-  REQUIRE(rocksdb::DB::Open(options, temp.data(), &opened).ok());
-  const std::unique_ptr<rocksdb::DB> db(opened);
+  std::unique_ptr<rocksdb::DB> db;
+  REQUIRE(open_rocks(options, temp.data(), db).ok());
   for (int table = 1; table <= 3; ++table) {
     CHECK(db->Put({}, "k", "v").ok());
     rocksdb::FlushOptions flush;

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "storage/rocks/rocks_engine.h"
+#include "storage/rocks/rocks_internals.h"
 #include "storage/rocks/rocks_open.h"
 #include "storage/rocks/rocks_scan.h"
 #include "storage/rocks/store_files.h"
@@ -176,6 +177,9 @@ TEST_CASE("hash memtable: the options of a store name the skip list, which Rocks
   CHECK(options.contains("memtable_factory=SkipListFactory\n"));
 }
 
+// These two describe the hash memtable, for which other versions have the skip list.
+#ifdef TORC_KNOWS_ROCKS_INTERNALS
+
 TEST_CASE("hash memtable: it knows the size of one record, and estimates that of a range") {
   const TempDir dir;
   const auto engine = *RocksEngine::open(dir.data());
@@ -215,6 +219,8 @@ TEST_CASE("hash memtable: RocksDB counts its memory, and a scan adds nothing to 
   constexpr size_t kArenaBlockBytes = 1 << 20;  // of which it counts the used part
   CHECK(heap_bytes() <= before + counted() + kArenaBlockBytes);
 }
+
+#endif
 
 TEST_CASE("hash memtable: a new log does not take the disk's space for a whole memtable") {
   const TempDir dir;
