@@ -42,21 +42,36 @@ check_needs_runtime() {
   mv "$1$2.hidden" "$1$2"
 }
 
-# check_serves ROOT PREFIX: with the programs that are installed there.
+# start_in ROOT PREFIX HOST I: daemon I of three, from the programs that are installed there. It finds the others at HOST.
 # shellcheck disable=SC2154  # of lib.sh
+start_in() {
+  local port=$((base_port + $4 - 1)) peers=$((base_port + 100))
+  mkdir -p {,"$1"}"$dir/n$4"
+  become_in "$1" "$2/bin/torcd" --data-dir "$dir/n$4/data" --name "n$4" --partitions 16 \
+    --bootstrap-expect 3 --join "$3:$peers,$3:$((peers + 1)),$3:$((peers + 2))" \
+    --client "127.0.0.1:$port" --peer "127.0.0.1:$((port + 100))" --http "127.0.0.1:$((port + 200))" 2>>"$dir/n$4/torcd.log" &
+  echo $! >"$dir/n$4/torcd.pid"
+}
+
+# check_serves ROOT PREFIX [HOST]: three daemons of the programs that are installed there serve through a kill. HOST is a name
+# that this root has for 127.0.0.1.
 check_serves() {
-  local tool=(in_root "$1" "$2/bin/torc" -c "127.0.0.1:$base_port")
-  mkdir -p "$dir/n0"
-  become_in "$1" "$2/bin/torcd" --data-dir /tmp/data --bootstrap --replication 1 --partitions 16 --client "127.0.0.1:$base_port" \
-    --peer "127.0.0.1:$((base_port + 100))" --http "127.0.0.1:$((base_port + 200))" 2>>"$dir/n0/torcd.log" &
-  local daemon=$!
-  check "on a plain Debian the daemon runs, and the tool writes" eventually 60 "${tool[@]}" put first hello
-  check_is "... GET" hello cli 1 GET first
-  check_is "... SET" OK cli 1 SET second world
-  check_is "... and the tool reads" world "${tool[@]}" get second
-  kill "$daemon" || true
-  wait "$daemon" || fail "the daemon has not stopped cleanly"
-  check_needs_runtime "$1" "$2/lib/torc" "$2/bin/torcd"
+  local i host=${3:-127.0.0.1}
+  local tool=(in_root "$1" "$2/bin/torc" -c "$host:$base_port,$host:$((base_port + 1))")
+  for i in 1 2 3; do start_in "$1" "$2" "$host" "$i"; done
+  check "in that root, three daemons create a cluster" eventually 60 all_settled 3
+  check_is "... under their own name" torcd cat "/proc/$(pid_of 1)/comm"
+  check "... and the tool writes" eventually 30 "${tool[@]}" put first hello
+  kill -KILL "$(pid_of 1)"
+  wait "$(pid_of 1)" 2>/dev/null || true
+  check "one is killed, and the others take writes" eventually 30 "${tool[@]}" put second world
+  check_is "... and have the earlier one" hello cli 3 GET first
+  start_in "$1" "$2" "$host" 1
+  check "it returns" eventually 60 all_settled 3
+  check_is "... and runs a script on both" "hello world" cli 1 EVAL \
+    "return table.concat(redis.call('MGET', KEYS[1], KEYS[2]), ' ')" 2 first second
+  for i in 1 2 3; do kill "$(pid_of "$i")" || true; done
+  for i in 1 2 3; do wait "$(pid_of "$i")" || fail "n$i has not stopped cleanly"; done
 }
 
 # Where this build's compiler has its runtime.
