@@ -1,4 +1,19 @@
-# Three daemons as a StatefulSet. KUBERNETES.md says how to make the image and the Secret.
+# Three daemons as a StatefulSet. KUBERNETES.md says how to make the image and the Secret, and what to do before
+# you apply this over an older manifest.
+#
+# For clients: it leads only to pods that are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: torc-client
+spec:
+  selector: {app: torc}
+  ports:
+    - {name: client, port: 7001}
+    - {name: sentinel, port: 26379}
+    - {name: cluster, port: 7379}
+---
+# For the daemons: it gives each pod its name.
 apiVersion: v1
 kind: Service
 metadata:
@@ -10,6 +25,8 @@ spec:
   selector: {app: torc}
   ports:
     - {name: client, port: 7001}
+    - {name: sentinel, port: 26379}
+    - {name: cluster, port: 7379}
     - {name: peer, port: 7101}
     - {name: gossip, port: 7101, protocol: UDP}
 ---
@@ -53,9 +70,17 @@ spec:
         fsGroup: 10001
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+      # A node with two pods would take two copies of a key down with it.
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {app: torc}
+      # Only a preference, since nodes may have no zone, and a volume may tie its pod to one.
       topologySpreadConstraints:
         - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
+          topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {app: torc}
@@ -71,6 +96,9 @@ spec:
             - --http=0.0.0.0:7201
             - --advertise-client=$(POD_NAME).$(SERVICE)
             - --advertise-peer=$(POD_NAME).$(SERVICE)
+          # Further settings, such as those for clients of a Redis Cluster.
+          envFrom:
+            - configMapRef: {name: torc, optional: true}
           env:
             - name: POD_NAME
               valueFrom:
@@ -79,6 +107,11 @@ spec:
               valueFrom:
                 fieldRef: {fieldPath: metadata.namespace}
             - {name: SERVICE, value: torc.$(POD_NAMESPACE).svc.cluster.local}
+            # Kubernetes copies this label from the pod's node. Without it the variable is empty, which names no rack.
+            - name: TORCD_RACK
+              valueFrom:
+                fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
+            - {name: TORCD_SENTINEL_PORT, value: "26379"}
             - {name: TORCD_LOG_FORMAT, value: json}
             - {name: TORCD_MEMORY, value: 1536MiB}
             - {name: TORCD_CLUSTER_KEY, value: /etc/torc/cluster.key}
@@ -90,6 +123,8 @@ spec:
             - {name: TORC_TLS_CA, value: /etc/torc/ca.crt}
           ports:
             - {name: client, containerPort: 7001}
+            - {name: sentinel, containerPort: 26379}
+            - {name: cluster, containerPort: 7379}
             - {name: peer, containerPort: 7101}
             - {name: gossip, containerPort: 7101, protocol: UDP}
             - {name: http, containerPort: 7201}
