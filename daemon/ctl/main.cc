@@ -366,7 +366,7 @@ void add_import_command(const AddCommand& command, ImportArguments& given) {
                 "follow into a cluster with keys, and delete those that the source lacks")
       ->needs(follow);
   const auto set_metrics = [&copy](const std::string& text) {
-    constexpr int kMetricsPort = 7301;
+    constexpr int kMetricsPort = 7401;
     const auto address = parse_endpoint(text, kMetricsPort);
     if (!address) throw CLI::ValidationError("--metrics", address.error());
     copy.metrics = *address;

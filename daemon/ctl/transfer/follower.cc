@@ -111,7 +111,7 @@ class Follower {
       if (is_fatal_ || !run_ids_) return followed;
       const bool is_at_target = std::exchange(has_target_failed_, false);
       const std::string side = is_at_target ? "the target" : "the source";
-      // A cluster keeps its keys over any outage, so its follower waits for it until the signal.
+      // A cluster keeps its keys over an outage, so its follower waits for it until the signal.
       const bool is_patient = run_ids_->empty() && !is_stopping_;
       if (!is_patient && ++failures_ == kTriesMax)
         return std::unexpected(side + " is lost: " + followed.error() + kStartAgain);
@@ -139,6 +139,9 @@ class Follower {
   // Over one set of connections. Succeeds when it is done, or when all keys are to be copied again.
   Outcome follow_once() {
     const bool may_have_surplus = options_.deletes || run_ids_.has_value();
+    const Clock::time_point began = Clock::now();
+    const bool is_last = is_stopping_;
+    has_changing_key_ = false;
     if (Outcome connected = at_target(connect_target()); !connected) return connected;
     auto client = source_side_.connect();
     if (!client) return std::unexpected(client.error());
@@ -150,6 +153,10 @@ class Follower {
       return deleted;
     failures_ = 0;
     has_copied_all_ = true;
+    if (!has_changing_key_) lag_.note_caught_up(began);
+    // A cluster with several members down doubts all keys again and again, so no last round would
+    // end. A copy of all keys that began after the signal is as good.
+    if (is_last && source->server() == Server::kTorc) return fatal(conclude(*source, {}));
     return copy_changes(*source);
   }
 
@@ -372,6 +379,9 @@ class Follower {
   }
 
   Outcome copy(Master& master, KeyPiece piece) {
+    // An import or a restore at a cluster builds large keys there, and renames them when they are
+    // whole.
+    if (piece.flaw == kIsStagingKey && run_ids_->empty()) return {};
     if (piece.flaw == kKeepsChanging) {
       master.feed.add(piece.key);  // tracking does not, if only its groups change
       has_changing_key_ = true;

@@ -274,6 +274,8 @@ std::expected<std::set<uint32_t>, std::string> Keyspace::databases_of(const Word
 }
 
 std::expected<WordViews, std::string> Keyspace::absent(uint32_t database, const WordViews& keys) {
+  // The target has keys of this database, so a follower must read it even when it is empty here.
+  if (server_ == Server::kTorc) databases_.insert(database);
   std::vector<WordViews> questions;
   for (const std::string_view key : keys) questions.push_back({"EXISTS", key});
   WordViews missing;

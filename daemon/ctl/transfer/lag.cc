@@ -51,7 +51,7 @@ std::string Lag::metrics() const {
   constexpr std::string_view kPage =
       R"(# HELP torc_follow_lag_seconds Time since the last moment of which the target has all changes.
 # TYPE torc_follow_lag_seconds gauge
-torc_follow_lag_seconds {:.3f}
+torc_follow_lag_seconds {}
 # HELP torc_follow_waiting_keys Keys that are known to have changed, and are not copied yet.
 # TYPE torc_follow_waiting_keys gauge
 torc_follow_waiting_keys {}
@@ -59,8 +59,10 @@ torc_follow_waiting_keys {}
 # TYPE torc_follow_full_copies_total counter
 torc_follow_full_copies_total {}
 )";
-  return std::format(kPage, std::chrono::duration<double>(time()).count(), waiting_keys_.load(),
-                     full_copies_.load());
+  const std::string seconds =
+      has_caught_up_ ? std::format("{:.3f}", std::chrono::duration<double>(time()).count())
+                     : "+Inf";
+  return std::format(kPage, seconds, waiting_keys_.load(), full_copies_.load());
 }
 
 }  // namespace torc::ctl

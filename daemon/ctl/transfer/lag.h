@@ -17,7 +17,10 @@ class Lag {
  public:
   using Clock = std::chrono::steady_clock;
 
-  void note_caught_up(Clock::time_point at) { caught_up_at_ = at; }
+  void note_caught_up(Clock::time_point at) {
+    caught_up_at_ = at;
+    has_caught_up_ = true;
+  }
   void note_waiting(size_t keys) { waiting_keys_ = keys; }
   void note_full_copy() { ++full_copies_; }
   // A round copies the keys that have changed during the one before.
@@ -35,6 +38,7 @@ class Lag {
   std::chrono::milliseconds time() const;
 
   std::atomic<Clock::time_point> caught_up_at_ = Clock::now();
+  std::atomic<bool> has_caught_up_ = false;  // Until then, the target may be of any age.
   std::atomic<size_t> waiting_keys_ = 0;
   std::atomic<size_t> full_copies_ = 0;
   KeySizes largest_;
