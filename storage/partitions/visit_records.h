@@ -38,6 +38,9 @@ Result<uint64_t> visit_records(Engine& engine, uint32_t partition, uint64_t from
   uint64_t last = from;
   Status damage;
   KeyRange range = partition_range(partition, static_cast<uint32_t>(from));
+  // Without this bound, the scan would pass all purged records behind `end` in search of a live
+  // one.
+  if (end < kPositionsEnd) range.end = partition_range(partition, static_cast<uint32_t>(end)).begin;
   if (after) range.begin.append(*after).push_back('\0');
   const Status scanned = engine.scan(
       range.begin, range.end, [&](std::string_view engine_key, std::string_view encoded) {
@@ -48,7 +51,6 @@ Result<uint64_t> visit_records(Engine& engine, uint32_t partition, uint64_t from
               key ? record.error() : Status(StatusCode::kCorruption, "a stored key is malformed");
           return false;
         }
-        if (key->position >= end) return false;
         if (key->position != last && is_full()) {
           next = key->position;
           return false;

@@ -25,6 +25,7 @@ struct HugeStory : MoveStory {
                                  .repair = {.pass_interval = seconds(2),
                                             .pass_delay = seconds(1),
                                             .purge_age = seconds(1),
+                                            .unsliced_bytes_max = 16 << 10,
                                             .slice_bytes = 16 << 10}}) {
     for (size_t i = 0; i < size(); ++i) node(i).install_previous_release(is_previous_release);
     begin(3);

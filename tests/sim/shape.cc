@@ -75,7 +75,8 @@ ClusterOptions cluster_options(uint64_t seed, const SimulationOptions& options) 
                     .purge_age = milliseconds(random.range(0, 2000))};
   // In half of the runs purges do not wait for kept writes, which then come too late.
   cluster.repair.purge_hold = milliseconds(Random(seed).fork("hold").coin() ? 0 : 5000);
-  if (Random(seed).fork("slices").coin()) cluster.repair.slice_bytes = 1024;
+  if (Random(seed).fork("slices").coin())
+    cluster.repair.unsliced_bytes_max = cluster.repair.slice_bytes = 1024;
   // Parcels take several pieces, or wait for each other's permits.
   Random sizes = Random(seed).fork("parcels");
   if (sizes.chance(200'000)) cluster.piece_bytes = 100;

@@ -26,6 +26,7 @@ void KeyCounter::step(bool goes_on) {
     last_served_ = last_caller_;
     now_ms_ = expiry_.past_ms();
   }
+  steps_ = goes_on ? steps_ + 1 : 1;
   const ClusterView& view = *cluster_.view;
   storage::CountKeys request{.now_ms = now_ms_,
                              .goes_on = goes_on,
@@ -55,7 +56,8 @@ void KeyCounter::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& re
                           : std::make_shared<const storage::CountKeysResult>(
                                 storage::CountKeysResult{.all = counts->all});
     for (auto& [number, caller] : callers_) caller.counts = counts;
-    const bool wants_end = is_awaited() || (is_uneven && callers_.empty());
+    const bool wants_end =
+        is_awaited() || (is_uneven && callers_.empty() && steps_ < kGaugeStepsMax);
     if (wants_end && !counts->is_final) return step(true);
     if (is_awaited() && counts->is_sample) {
       sample_ = counts;

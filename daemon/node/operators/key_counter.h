@@ -28,6 +28,8 @@ class KeyCounter final : public Part {
   static constexpr Duration kSampleAgeMax = std::chrono::seconds(1);
   static constexpr Duration kFirstGaugeDelay = std::chrono::seconds(2);
   static constexpr Duration kGaugeInterval = std::chrono::seconds(10);
+  // The gauge of uneven partitions needs several steps, but must not read much of the store.
+  static constexpr uint32_t kGaugeStepsMax = 16;
 
   KeyCounter(Runtime& runtime, const ClusterState& cluster, const ExpiryClock& expiry)
       : runtime_(runtime), cluster_(cluster), expiry_(expiry) {}
@@ -64,6 +66,7 @@ class KeyCounter final : public Part {
   uint64_t now_ms_ = 0;       // at which that judges lifetimes
   bool is_running_ = false;
   bool is_measure_due_ = false;
+  uint32_t steps_ = 0;  // of the count that runs
   // Of the last step. It has no partitions, which may have changed, unless they are uneven.
   Counts estimate_;
   Counts sample_;

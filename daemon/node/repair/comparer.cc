@@ -172,7 +172,10 @@ bool Comparer::begin_next() {
     return std::ranges::find(rounds_, partition, &Round::partition) != rounds_.end();
   };
   if (!to_purge_.empty() && to_purge_.front().close < purge_hlc()) {
-    if (has_round(to_purge_.front().partition)) return false;
+    const uint32_t due = to_purge_.front().partition;
+    // A round of many slices would hold up this purge, and all behind it, for too long.
+    give_up_if([due](const Round& round) { return round.partition == due && round.slices > 1; });
+    if (has_round(due)) return false;
     rounds_.splice(rounds_.end(), to_purge_, to_purge_.begin());
     (rounds_.back().task = run(rounds_.back())).start();
     return true;
@@ -213,6 +216,15 @@ uint64_t Comparer::purge_hlc() {
   return storage::Hlc::from_ms(ms / kStep * kStep);
 }
 
+std::vector<uint64_t> Comparer::starts_of(const std::vector<NodeId>& owners) const {
+  std::vector<uint64_t> starts;
+  for (const NodeId owner : owners) {
+    const membership::MemberInfo* const heard = cluster_.gossiped_about(owner);
+    starts.push_back(heard != nullptr ? heard->start : 0);
+  }
+  return starts;
+}
+
 uint32_t Comparer::slices_of(uint32_t partition) const {
   if (!knows_slices()) return 1;
   uint64_t bytes = runtime_.metrics.partition_sizes.of(partition);
@@ -222,6 +234,7 @@ uint32_t Comparer::slices_of(uint32_t partition) const {
     if (disk != health_.disks.end() && disk->second.large.contains(partition))
       bytes = std::max(bytes, disk->second.large.at(partition));
   }
+  if (bytes <= runtime_.config.repair.unsliced_bytes_max) return 1;
   const uint64_t wanted = bytes / runtime_.config.repair.slice_bytes + 1;
   return static_cast<uint32_t>(std::bit_ceil(std::min<uint64_t>(wanted, kSlicesMax)));
 }
@@ -236,6 +249,7 @@ void Comparer::begin(uint32_t partition) {
   round.ends_at = runtime_.now.at + kRoundMax;
   round.slices = slices_of(partition);
   round.owners = living_owners(partition);
+  round.starts = starts_of(round.owners);
   if (round.owners.empty()) return finish(round, Outcome::kFailed);
   const auto now_ms = expiry_.now_ms();
   if (round.owners.size() == view.owners(partition).size() && now_ms) {
@@ -326,9 +340,17 @@ Task<Comparer::Outcome> Comparer::compare(Round& round) {
   for (uint32_t index = 0; index < round.slices && outcome != kFailed; ++index) {
     if (index > 0 && bucket_.free_at() > runtime_.now.at)
       co_await wait_until(runtime_, bucket_.free_at());
-    round.ends_at = runtime_.now.at + kRoundMax;
-    const Outcome of_slice = co_await compare_slice(round, {index, round.slices});
-    if (round.is_given_up) co_return of_slice;
+    // One timeout must not undo the work of hundreds of slices.
+    const uint32_t old_equal_before = round.old_equal_slices;
+    Outcome of_slice = kFailed;
+    for (int tries = index > 0 ? kSliceTriesMax : 1; tries > 0 && of_slice == kFailed; --tries) {
+      round.old_equal_slices = old_equal_before;
+      round.ends_at = runtime_.now.at + kRoundMax;
+      of_slice = co_await compare_slice(round, {index, round.slices});
+      if (round.is_given_up) co_return of_slice;
+    }
+    if (of_slice != kFailed && round.slices > 1 && own_.contains(round.partition))
+      own_advanced_at_ = runtime_.now.at;
     if (of_slice != kEqual) outcome = of_slice;
   }
   if (round.old_equal_slices == round.slices && can_purge(round)) queue_purge(round);
@@ -434,6 +456,7 @@ void Comparer::queue_purge(const Round& round) {
   purging.epoch = round.epoch;
   purging.purges = true;
   purging.owners = round.owners;
+  purging.starts = round.starts;
   purging.mark = round.mark;
   // Above all that repairs on their way may have been read under.
   purging.close = round.findings.closed_max;
@@ -441,6 +464,8 @@ void Comparer::queue_purge(const Round& round) {
 }
 
 Task<Comparer::Outcome> Comparer::purge(Round& round) {
+  // An owner that has restarted since the comparison began may have lost unsynced tombstones.
+  if (round.starts != starts_of(round.owners)) co_return Outcome::kFailed;
   round.close = purge_hlc();
   round.began = runtime_.now.at;
   round.ends_at = runtime_.now.at + kRoundMax;
@@ -501,6 +526,10 @@ void Comparer::finish(const Round& round, Outcome outcome) {
   // When garbage goes, the digests may be old. So may those of the first slices.
   const bool is_fresh = !round.purges && !(round.is_suspected && round.slices > 1);
   if (outcome == Outcome::kEqual && !round.purges) note_round(round);
+  if (outcome == Outcome::kEqual && !round.purges && !is_fresh &&
+      unproven_.contains(round.partition)) {
+    suspects_.insert(round.partition);
+  }
   if (outcome == Outcome::kEqual && is_fresh) {
     found_equal_.insert(round.partition);
     if (!suspects_.contains(round.partition)) unproven_.erase(round.partition);

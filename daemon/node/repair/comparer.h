@@ -46,6 +46,7 @@ class Comparer {
   static constexpr Duration kAskAgain = std::chrono::milliseconds(100);
   static constexpr Duration kRoundMax = std::chrono::seconds(30);  // for each slice
   static constexpr uint32_t kSlicesMax = 1 << 18;  // so that each leaf of one is a slice again
+  static constexpr int kSliceTriesMax = 3;
   static constexpr Duration kOwnPatience = std::chrono::minutes(10);
   // At once, while there is garbage: on busy members a round mostly waits in their queues.
   static constexpr size_t kRoundsMax = 8;
@@ -123,6 +124,7 @@ class Comparer {
     bool purges = false;
     std::vector<NodeId> owners;    // that live
     std::vector<NodeId> left_out;  // others that live, and cannot read the partition
+    std::vector<uint64_t> starts;  // of the owners' processes, when it began
     storage::PurgeMark mark;       // none: nothing is purged
     storage::PurgeMark swept;      // by some owners only; the others leave that garbage out
     uint32_t writes = 0;           // of the partition here, when it began
@@ -161,6 +163,7 @@ class Comparer {
   // This daemon is the first living owner that reaches all others, or else the first.
   bool is_mine(uint32_t partition) const;
   std::vector<NodeId> living_owners(uint32_t partition) const;
+  std::vector<uint64_t> starts_of(const std::vector<NodeId>& owners) const;
   uint32_t slices_of(uint32_t partition) const;
   void begin(uint32_t partition);
   Task<> run(Round& round);

@@ -30,7 +30,9 @@ struct RepairConfig {
   Duration purge_hold = std::chrono::hours(3);
   // A partition that nobody writes is read again after so long, so that damage is found.
   Duration scrub_interval = std::chrono::days(7);
-  // A partition that takes more of the disk is compared in slices of at most this size.
+  // A partition that takes more of the disk than the first is compared in slices of at most the
+  // second size. Owners remember no digests of slices, so smaller partitions are compared whole.
+  uint64_t unsliced_bytes_max = 32 << 20;
   uint64_t slice_bytes = 4 << 20;
   // Of the nearest expiries, while they are notified. Beyond it, partitions are read more often.
   size_t expiry_queue_bytes = 32 << 20;
