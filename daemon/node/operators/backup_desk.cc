@@ -111,6 +111,13 @@ Task<> BackupDesk::create(RequestId id, BackupRequest request) {
     release();
     co_return refuse(id, kDoubtWords);
   }
+  // The tool of the previous release would judge the parts by the owners that the move ends with.
+  if (!request.knows_moves && cluster_.view->unsettled_count() > 0) {
+    release();
+    co_return refuse(id,
+                     "data is moving between members (torc migration); back up when it has moved, "
+                     "or with a newer torc");
+  }
   BackupStep& step = request.step;
   const std::string name =
       ordered_json(step.name).dump(-1, ' ', false, ordered_json::error_handler_t::replace);

@@ -133,7 +133,9 @@ void backup(const Arguments& arguments, Connection&, Action& action) {
   } else if (is("RELEASE", 3)) {
     request.id = number(2);
     request.hold_ms = 0;
-  } else if (is("CREATE", 5) && equals_word(arguments[3], "ID")) {
+  } else if ((is("CREATE", 5) || (is("CREATE", 6) && equals_word(arguments[5], "MOVING"))) &&
+             equals_word(arguments[3], "ID")) {
+    request.knows_moves = arguments.size() == 6;
     request.id = number(4);
     request.step = {.kind = kCreate, .name = std::string(arguments[2])};
   } else if (is("DONE", 3)) {
@@ -159,7 +161,8 @@ void backup(const Arguments& arguments, Connection&, Action& action) {
   if (!is_sound) {
     return answer_error(
         "ERR syntax error: TORC.BACKUP [PREPARE name | HOLD id ms | RELEASE id | "
-        "CREATE name [ID id] | DELETE name | ABOUT name | FILES name | CHECKSUM name file | "
+        "CREATE name [ID id [MOVING]] | DELETE name | ABOUT name | FILES name | CHECKSUM name file "
+        "| "
         "READ name file offset bytes | DONE seconds]",
         action);
   }

@@ -503,6 +503,8 @@ struct BackupRequest {
   bool wants_checksum = false;
   // Before the step: the daemon notes that there is a whole backup of so long ago.
   std::optional<uint32_t> whole_age_s{};
+  // With the step kCreate: the tool can tell which parts are enough while data moves.
+  bool knows_moves = false;
 
   static constexpr uint32_t kHoldMsMax = 1500;
 };
