@@ -583,7 +583,8 @@ int main(int argc, char** argv) {
               [&](Client& client) { return restore(client, restored); });
   restore_command
       ->add_option("DIRECTORY", restored.dirs,
-                   "a directory of `backup --to`, then the backup's name [the newest]; "
+                   "a directory of `backup --to`, then the backup's name "
+                   "[the newest, if all are of one cluster]; "
                    "or the parts of a backup, of which not all are needed")
       ->type_name("PATH")
       ->required();

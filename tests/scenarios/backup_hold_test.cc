@@ -6,6 +6,7 @@
 #include "daemon/ctl/backup/stored_keys.h"
 #include "storage/keys/key_codec.h"
 #include "storage/records/reconcile.h"
+#include "tests/scenarios/move_story.h"
 #include "tests/scenarios/story.h"
 #include "tests/sim/calls.h"
 
@@ -66,6 +67,22 @@ TEST_CASE("backup hold: it is neither prolonged, nor ended by another run") {
   story.run_for(milliseconds(50));
   CHECK(story.answer == "OK");
   story.settle();
+}
+
+TEST_CASE("backup hold: during a move only a tool that knows moves gets a part") {
+  MoveStory story(4);
+  story.begin(4);
+  story.pause_moves(0, true);
+  story.change(0, {.leaves = {"n4"}});
+  REQUIRE(story.run_until([&] { return story.node(0).metrics().partitions_moving > 0; },
+                          std::chrono::seconds(30)));
+  const auto create = [&](bool knows_moves) {
+    return heard(story.call(0, node::BackupRequest{.step = {storage::BackupStep::kCreate, "part"},
+                                                   .knows_moves = knows_moves}));
+  };
+  CHECK(create(false).contains("data is moving"));
+  // The request reaches the simulated store, which makes no checkpoints.
+  CHECK(create(true).contains("this store has no backups"));
 }
 
 // Transactions give four keys one value after the other. The fifth member runs, and has no part.

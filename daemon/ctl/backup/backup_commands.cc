@@ -178,6 +178,14 @@ void print_deleted(size_t parts, bool json) {
   json ? print_json({{"deleted_parts", parts}}) : print("deleted " + counted(parts, "part") + "\n");
 }
 
+// Deletes what earlier runs have pulled in vain, so that failures do not fill the folder, and
+// returns the error. A run that was interrupted, or has pulled nothing, cannot tell what that is.
+std::string delete_unwanted(BackupFolder& folder, const PartPuller& puller) {
+  if (interrupted || puller.wanted().empty()) return {};
+  const Outcome pruned = folder.prune({}, puller.wanted());
+  return pruned ? "" : "; " + pruned.error();
+}
+
 // One run of `torc backup`. A backup that leaves is made on the members like any other, but under a
 // name of the folder's, and its parts are deleted there when they have been pulled.
 class BackupRun {
@@ -224,14 +232,20 @@ class BackupRun {
       }
     }
     PartPuller puller(client_, folder, options_.rate, interrupted);
-    if (Outcome made = make(pull_name, std::bind_front(&PartPuller::pull, &puller)); !made)
-      return made;
+    if (const Outcome made = make(pull_name, std::bind_front(&PartPuller::pull, &puller)); !made)
+      return std::unexpected(made.error() + delete_unwanted(folder, puller));
     const std::string cluster_id = holders_.front().cluster_id;
     const Outcome added = folder.add(name_, {.cluster_id = cluster_id, .parts = puller.parts()});
     if (added) tell_members();
     const std::string left = discard(pull_name);
-    if (!added) return std::unexpected("there is no backup: " + added.error() + left);
+    if (!added) {
+      return std::unexpected("there is no backup: " + added.error() + left +
+                             delete_unwanted(folder, puller));
+    }
     if (!left.empty()) warning_ += "the next run deletes what is left on members" + left + "\n";
+
+    Json made = parts_json(folder, name_);
+    made["sent_bytes"] = puller.sent_bytes();
 
     // The backups of a cluster that was lost must outlive those of its empty successor.
     std::vector<std::string> names;
@@ -241,11 +255,11 @@ class BackupRun {
     const Outcome pruned = folder.prune(outdated(names, [&](const std::string& other) {
       return folder.lacking_parts(*folder.backups().at(other)).empty();
     }));
-    Json made = parts_json(folder, name_);
-    made["sent_bytes"] = puller.sent_bytes();
+    // After an error the timer would add a backup each hour, and so fill the directory sooner.
+    if (!pruned) warning_ += "it is whole, but old backups stay: " + pruned.error() + "\n";
     report(made, "Each part was read back in " + options_.to + ". The members have sent " +
                      bytes_text(puller.sent_bytes()) + ".");
-    return pruned;
+    return {};
   }
 
  private:
@@ -359,7 +373,13 @@ Outcome delete_pulled_backup(const BackupOptions& options) {
   if (!folder->backups().contains(options.name))
     return std::unexpected(options.to + " has no backup '" + options.name + "'");
   const size_t parts = parts_json(*folder, options.name)["parts"].size();
-  if (Outcome pruned = folder->prune({options.name}); !pruned) return pruned;
+  if (folder->backups().at(options.name)) {
+    if (Outcome pruned = folder->prune({options.name}); !pruned) return pruned;
+  } else {
+    // Of two manifests that cannot be read, neither may keep the other from being deleted.
+    if (Outcome deleted = folder->delete_manifests({options.name}); !deleted) return deleted;
+    if (const Outcome pruned = folder->prune({}); !pruned) print(pruned.error() + "\n", stderr);
+  }
   print_deleted(parts, options.json);
   return {};
 }

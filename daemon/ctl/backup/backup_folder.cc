@@ -1,5 +1,8 @@
 #include "daemon/ctl/backup/backup_folder.h"
 
+#include <absl/strings/ascii.h>
+#include <absl/strings/escaping.h>
+#include <absl/strings/str_join.h>
 #include <sys/stat.h>
 
 #include <algorithm>
@@ -9,7 +12,6 @@
 #include <nlohmann/json.hpp>
 #include <random>
 #include <ranges>
-#include <set>
 #include <utility>
 
 #include "daemon/ctl/backup/backup_parts.h"
@@ -21,7 +23,7 @@
 
 namespace torc::ctl {
 
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Manifest::File, name, bytes, checksum)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Manifest::File, name, bytes, checksum, base64)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Manifest::Part, member, files)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Manifest, format, number, cluster_id, parts)
 
@@ -32,6 +34,7 @@ namespace fs = std::filesystem;
 constexpr const char* kManifestsFolder = "manifests";
 constexpr const char* kFilesFolder = "files";
 constexpr const char* kFolderIdFile = "ID";
+constexpr size_t kFolderIdDigits = 16;
 constexpr size_t kFolderTextBytesMax = 256 << 20;
 
 std::unexpected<std::string> path_failure(const fs::path& path, const std::error_code& error) {
@@ -57,6 +60,16 @@ std::expected<std::vector<fs::path>, std::string> entries_of(const fs::path& dir
 std::expected<std::string, std::string> read_ordinary_file(const fs::path& path) {
   if (!is_ordinary_file(path)) return std::unexpected(path.string() + " is no regular file");
   return read_file(path, kFolderTextBytesMax);
+}
+
+std::expected<std::string, std::string> inline_content(const Manifest::File& file) {
+  std::string content;
+  if (absl::Base64Unescape(file.base64, &content) && content.size() == file.bytes) {
+    storage::FileChecksum checksum;
+    checksum.add(content);
+    if (checksum.text() == file.checksum) return content;
+  }
+  return std::unexpected("its file " + file.name + " is damaged in the manifest");
 }
 
 std::expected<Manifest, std::string> read_manifest(const fs::path& path) {
@@ -91,59 +104,92 @@ std::expected<BackupFolder, std::string> BackupFolder::open(const std::string& p
   BackupFolder folder(fs::absolute(path, error));
   if (use == Use::kAdd) {
     ::umask(S_IRWXG | S_IRWXO);  // The files have all data of the cluster.
-    for (const char* inner : {kFilesFolder, kManifestsFolder}) {
-      if (const Status made = storage::create_dir_durably(folder.path_ / inner); !made.ok())
-        return std::unexpected(made.message());
-    }
+    if (const Status made = storage::create_dir_durably(folder.path_); !made.ok())
+      return std::unexpected(made.message());
   }
   if (use != Use::kRead) {
     folder.lock_ = std::make_unique<storage::DirLock>(folder.path_);
     if (!folder.lock_->status().ok())
       return std::unexpected("another run of torc backup works in " + path);
+    if (const Outcome read = folder.read_id(use); !read) return std::unexpected(read.error());
   }
-  const auto manifests = entries_of(folder.path_ / kManifestsFolder);
-  if (!manifests) return std::unexpected("no backups can be read in " + manifests.error());
-  for (const fs::path& file : *manifests) {
-    if (file.extension() == ".json" && storage::is_plain_name(file.stem().native()))
-      folder.backups_.emplace(file.stem(), read_manifest(file));
+  if (use == Use::kAdd) {
+    for (const char* inner : {kFilesFolder, kManifestsFolder}) {
+      if (const Status made = storage::create_dir_durably(folder.path_ / inner); !made.ok())
+        return std::unexpected(made.message());
+    }
   }
+  if (const Outcome read = folder.read_manifests(); !read) return std::unexpected(read.error());
   if (fs::is_symlink(folder.path_ / kFilesFolder, error))
     return std::unexpected((folder.path_ / kFilesFolder).string() + " is a symbolic link");
-  if (use != Use::kAdd) return folder;
-  if (const Outcome named = folder.find_pull_name(); !named) return std::unexpected(named.error());
   return folder;
 }
 
-// Each run uses the same name, so it finds the parts that a killed one has left on the members.
-Outcome BackupFolder::find_pull_name() {
+// The id is written before the inner folders are made, so those without one are not torc's. Each
+// run derives the same name from it, and so finds the parts that a killed one has left on members.
+Outcome BackupFolder::read_id(Use use) {
   const fs::path file = path_ / kFolderIdFile;
   std::error_code error;
   if (!fs::exists(fs::symlink_status(file, error))) {
+    for (const char* inner : {kFilesFolder, kManifestsFolder}) {
+      if (!fs::exists(fs::symlink_status(path_ / inner, error))) continue;
+      return std::unexpected(std::format(
+          "{} has '{}', but not the file {} of torc backup: choose a directory of its own",
+          path_.string(), inner, kFolderIdFile));
+    }
+    if (use != Use::kAdd) return {};
     std::random_device random;
     const std::string id = std::format("{:08x}{:08x}\n", random(), random());
     if (Outcome written = write_file(file, id); !written) return written;
   }
-  const auto id = read_ordinary_file(file);
-  if (!id) return std::unexpected(id.error());
-  pull_name_ = "pull-" + id->substr(0, id->find('\n'));
-  if (storage::is_plain_name(pull_name_)) return {};
-  return std::unexpected(file.string() + " is damaged: delete it");
+  const auto text = read_ordinary_file(file);
+  if (!text) return std::unexpected(text.error());
+  const std::string id = text->substr(0, text->find('\n'));
+  if (id.size() != kFolderIdDigits || !std::ranges::all_of(id, absl::ascii_isxdigit)) {
+    return std::unexpected(
+        std::format("{} is damaged, or not torc's: it should hold {} hexadecimal digits",
+                    file.string(), kFolderIdDigits));
+  }
+  pull_name_ = "pull-" + id;
+  return {};
+}
+
+Outcome BackupFolder::read_manifests() {
+  const auto files = entries_of(path_ / kManifestsFolder);
+  if (!files) return std::unexpected("no backups can be read in " + files.error());
+  backups_.clear();
+  for (const fs::path& file : *files) {
+    if (file.extension() == ".json" && storage::is_plain_name(file.stem().native()))
+      backups_.emplace(file.stem(), read_manifest(file));
+  }
+  return {};
 }
 
 std::expected<const BackupFolder::Backups::value_type*, std::string> BackupFolder::find(
     const std::string& name) const {
-  const Backups::value_type* found = nullptr;
+  std::map<std::string, const Backups::value_type*> newest;  // by the id of the cluster
   for (const auto& backup : backups_) {
     if (!name.empty() && backup.first != name) continue;
     if (!backup.second) {
       return std::unexpected(backup.second.error() +
                              (name.empty() ? ". It may be the newest backup, so name one" : ""));
     }
+    const Backups::value_type*& found = newest[backup.second->cluster_id];
     if (found == nullptr || backup.second->number > found->second->number) found = &backup;
   }
-  if (found != nullptr) return found;
-  return std::unexpected("there is no backup " + (name.empty() ? "" : "'" + name + "' ") + "in " +
-                         path_.string());
+  if (newest.size() == 1) return newest.begin()->second;
+  if (newest.empty()) {
+    return std::unexpected("there is no backup " + (name.empty() ? "" : "'" + name + "' ") + "in " +
+                           path_.string());
+  }
+  // The newest of all may be of the empty cluster that has taken the place of a lost one.
+  std::multimap<uint64_t, std::string> names;
+  for (const auto* backup : newest | std::views::values)
+    names.emplace(backup->second->number, backup->first);
+  const auto in_order = names | std::views::values | std::ranges::to<std::vector>();
+  return std::unexpected(std::format(
+      "{} has backups of {} clusters, so name one. The last of each, the oldest first: {}",
+      path_.string(), newest.size(), absl::StrJoin(in_order, ", ")));
 }
 
 fs::path BackupFolder::path_of(const Manifest::File& file) const {
@@ -151,6 +197,7 @@ fs::path BackupFolder::path_of(const Manifest::File& file) const {
 }
 
 bool BackupFolder::has(const Manifest::File& file) const {
+  if (file.is_inline()) return inline_content(file).has_value();
   std::error_code error;
   return is_ordinary_file(path_of(file)) && fs::file_size(path_of(file), error) == file.bytes;
 }
@@ -161,6 +208,7 @@ bool BackupFolder::has_files_of(const Manifest::Part& part) const {
 
 bool BackupFolder::has_sound(const Manifest::File& file) const {
   if (!has(file)) return false;
+  if (file.is_inline()) return true;
   const auto input = open_input(path_of(file));
   if (!input) return false;
   storage::FileChecksum checksum;
@@ -186,13 +234,21 @@ std::string BackupFolder::lacking_parts(const Manifest& manifest) const {
     if (!has_files_of(part)) continue;
     present.push_back(part.member);
     const auto about = std::ranges::find(part.files, "ABOUT", &Manifest::File::name);
-    if (!ring && about != part.files.end())
-      ring = read_ordinary_file(path_of(*about)).and_then(read_live_ring);
+    if (ring || about == part.files.end()) continue;
+    const auto text =
+        about->is_inline() ? inline_content(*about) : read_ordinary_file(path_of(*about));
+    ring = text.and_then(read_live_ring);
   }
   return ring ? missing_parts(ring->saved.table, present) : "all parts";
 }
 
 Outcome BackupFolder::add(const std::string& name, Manifest manifest) {
+  // Where the lock does not hold, as on some network file systems, another run may have pruned.
+  for (const Manifest::Part& part : manifest.parts) {
+    if (has_files_of(part)) continue;
+    return std::unexpected("a file of the part of " + part.member + " has vanished from " +
+                           path_.string() + " during this run");
+  }
   for (const auto& other : backups_ | std::views::values) {
     if (other) manifest.number = std::max(manifest.number, other->number + 1);
   }
@@ -202,31 +258,42 @@ Outcome BackupFolder::add(const std::string& name, Manifest manifest) {
   return written;
 }
 
-Outcome BackupFolder::prune(const std::vector<std::string>& names) {
-  std::error_code error;
-  for (const std::string& name : names) {
-    backups_.erase(name);
-    const fs::path file = path_ / kManifestsFolder / (name + ".json");
-    if (fs::remove(file, error); error) return path_failure(file, error);
-  }
-  // After a power cut, no manifest may come back whose files are gone.
-  if (const Status synced = storage::sync_path(path_ / kManifestsFolder); !synced.ok())
-    return std::unexpected(synced.message());
-  std::set<fs::path> listed;
-  for (const auto& manifest : backups_ | std::views::values) {
-    if (!manifest) return std::unexpected("no file is deleted, since " + manifest.error());
+Outcome BackupFolder::prune(const std::vector<std::string>& names, std::set<std::string> wanted) {
+  // Where the lock does not hold, another run may have added a backup.
+  if (Outcome read = read_manifests(); !read) return read;
+  for (const auto& [name, manifest] : backups_) {
+    if (std::ranges::contains(names, name)) continue;
+    if (!manifest) {
+      return std::unexpected("nothing is pruned until the backup '" + name +
+                             "' is mended or deleted, since " + manifest.error());
+    }
     for (const Manifest::Part& part : manifest->parts) {
-      for (const Manifest::File& file : part.files) listed.insert(path_of(file));
+      for (const Manifest::File& file : part.files) wanted.insert(file.checksum);
     }
   }
   const auto files = entries_of(path_ / kFilesFolder);
   if (!files) return std::unexpected(files.error());
+  if (Outcome deleted = delete_manifests(names); !deleted) return deleted;
   for (const fs::path& file : *files) {
     const std::string name = file.filename();
     const bool is_ours = storage::FileChecksum::is_text(name) || name.starts_with(".torc-draft-");
-    if (!is_ours || listed.contains(file)) continue;
+    if (!is_ours || wanted.contains(name)) continue;
+    std::error_code error;
     if (fs::remove(file, error); error) return path_failure(file, error);
   }
+  return {};
+}
+
+Outcome BackupFolder::delete_manifests(const std::vector<std::string>& names) {
+  for (const std::string& name : names) {
+    const fs::path file = path_ / kManifestsFolder / (name + ".json");
+    std::error_code error;
+    if (fs::remove(file, error); error) return path_failure(file, error);
+    backups_.erase(name);
+  }
+  // After a power cut, no manifest may come back whose files are gone.
+  if (const Status synced = storage::sync_path(path_ / kManifestsFolder); !synced.ok())
+    return std::unexpected(synced.message());
   return {};
 }
 
@@ -242,14 +309,16 @@ std::expected<PartDirs, std::string> PartDirs::find(const std::vector<std::strin
   const auto backup = folder->find(words.size() == 2 ? words.back() : "");
   if (!backup) return std::unexpected(backup.error());
   const auto& [name, manifest] = **backup;
+  if (words.size() == 1) found.chosen_name_ = name;
   print("reads the backup " + name + "\n", stderr);
   for (const Manifest::Part& part : manifest->parts) {
     const auto bad = std::ranges::find_if_not(
         part.files, [&](const auto& file) { return folder->has_sound(file); });
     if (bad != part.files.end()) {
-      print("leaves out the part of " + part.member + ": " + folder->path_of(*bad).string() +
-                " is missing, damaged or cannot be read\n",
-            stderr);
+      const std::string why = bad->is_inline() ? inline_content(*bad).error()
+                                               : folder->path_of(*bad).string() +
+                                                     " is missing, damaged or cannot be read";
+      print("leaves out the part of " + part.member + ": " + why + "\n", stderr);
     } else if (const Outcome linked = found.link(*folder, part); !linked) {
       return std::unexpected(linked.error());
     }
@@ -265,8 +334,17 @@ Outcome PartDirs::link(const BackupFolder& folder, const Manifest::Part& part) {
   if (::mkdtemp(dir.data()) == nullptr) return path_failure(dir, {errno, std::generic_category()});
   temporary_.push_back(dir);
   for (const Manifest::File& file : part.files) {
-    fs::create_symlink(folder.path_of(file), fs::path(dir) / file.name, error);
-    if (error) return path_failure(fs::path(dir) / file.name, error);
+    const fs::path path = fs::path(dir) / file.name;
+    // A name that is listed twice would be written through the link of the first.
+    if (fs::exists(fs::symlink_status(path, error)))
+      return std::unexpected("the part of " + part.member + " lists " + file.name + " twice");
+    if (file.is_inline()) {
+      const auto content = inline_content(file);
+      if (!content) return std::unexpected(content.error());
+      if (Outcome written = write_file(path, *content); !written) return written;
+    } else if (fs::create_symlink(folder.path_of(file), path, error); error) {
+      return path_failure(path, error);
+    }
   }
   dirs_.push_back(std::move(dir));
   return {};

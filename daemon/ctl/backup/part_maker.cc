@@ -74,7 +74,8 @@ class PartMaker {
       const Outcome taken = take(holders_[i], part_rings_[i]->me);
       if (!taken) holders_[i].told = std::unexpected(taken.error());
     });
-    return judge();
+    // The new owners of a move were needed only for the hold.
+    return verdict(can_be_restored());
   }
 
   // The members that take no part, and why.
@@ -113,6 +114,7 @@ class PartMaker {
 
   // Whether the parts are enough for their own ring. True until they are made.
   bool can_be_restored() const {
+    if (part_rings_.empty()) return true;
     std::vector<std::string> present;
     const LiveRing* ring = nullptr;
     for (size_t i = 0; i < part_rings_.size(); ++i) {
@@ -120,7 +122,7 @@ class PartMaker {
       ring = &*part_rings_[i];
       present.push_back(ring->me);
     }
-    return ring == nullptr || missing_parts(ring->saved.table, present).empty();
+    return ring != nullptr && missing_parts(ring->saved.table, present).empty();
   }
 
   // Parts of different epochs do not fit together, so only those of the newest one stay.
@@ -170,14 +172,17 @@ class PartMaker {
   }
 
   // Whether the members that take part can still give a whole backup.
-  Outcome judge() {
+  Outcome judge() { return verdict(are_enough(true) && can_be_restored()); }
+
+  // Returns why the run cannot go on, if it cannot.
+  Outcome verdict(bool has_enough_parts) {
     if (std::ranges::any_of(holders_, has_met_other_run)) {
       // A part where this run has failed may be of the other one.
       for (Holder& holder : holders_) holder.may_have_made &= holder.told.has_value();
       return std::unexpected("another run makes a backup just now");
     }
     if (is_interrupted_) return std::unexpected("interrupted");
-    if (are_enough(true) && can_be_restored()) return {};
+    if (has_enough_parts) return {};
     if (const std::string causes = absent(); !causes.empty()) return std::unexpected(causes);
     return std::unexpected("members have joined meanwhile; start it again");
   }
@@ -215,7 +220,10 @@ class PartMaker {
     side_by_side(0, [&](size_t i) {
       members[i]->wait_up_to(kCreateTimeoutS);
       holders_[i].may_have_made = true;
-      holders_[i].told = ask_at(*members[i], holders_[i], {"CREATE", name_, "ID", id});
+      std::vector<std::string> words{"CREATE", name_, "ID", id};
+      // A member of the previous release would take this word for a syntax error.
+      if (holders_[i].told->contains("sends_files")) words.emplace_back("MOVING");
+      holders_[i].told = ask_at(*members[i], holders_[i], words);
     });
     return {};
   }

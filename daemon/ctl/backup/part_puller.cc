@@ -1,5 +1,7 @@
 #include "daemon/ctl/backup/part_puller.h"
 
+#include <absl/strings/escaping.h>
+
 #include <algorithm>
 #include <format>
 #include <thread>
@@ -27,23 +29,12 @@ Outcome PartPuller::pull(const Holder& holder, const std::string& owner) {
   auto member = client_.connect_to(holder.address);
   if (!member) return std::unexpected(member.error());
   member->wait_up_to(kPullTimeoutS);
-  const auto listed = member->run({"TORC.BACKUP", "FILES", folder_.pull_name()});
-  if (!listed) return std::unexpected(listed.error());
-  const auto sizes = Holder::Json::parse(text_of(**listed), nullptr, false);
-  if (!sizes.is_object() || !std::ranges::all_of(sizes, &Holder::Json::is_number_unsigned))
-    return std::unexpected("its list of files is not understood");
-  Manifest::Part part{owner};
-  for (const auto& [name, bytes] : sizes.items()) {
-    part.files.push_back({name, bytes.get<uint64_t>(), {}});
-    count(total_bytes_, part.files.back().bytes);
-  }
+  auto files = list_files(*member);
+  if (!files) return std::unexpected(files.error());
+  Manifest::Part part{owner, *std::move(files)};
   for (Manifest::File& file : part.files) {
     if (is_interrupted_) return std::unexpected("interrupted");
-    const auto checksum = member->run({"TORC.BACKUP", "CHECKSUM", folder_.pull_name(), file.name});
-    if (!checksum) return std::unexpected(checksum.error());
-    file.checksum = text_of(**checksum);
-    if (!file.is_plain()) return std::unexpected("it lists a file that no part can have");
-    if (folder_.has_sound(file)) {
+    if (file.bytes > Manifest::File::kInlineBytesMax && folder_.has_sound(file)) {
       count(found_bytes_, file.bytes);
     } else if (Outcome fetched = fetch(*member, file); !fetched) {
       return fetched;
@@ -55,11 +46,48 @@ Outcome PartPuller::pull(const Holder& holder, const std::string& owner) {
   return {};
 }
 
-Outcome PartPuller::fetch(Client& member, const Manifest::File& file) {
-  const uint64_t piece_bytes = std::clamp<uint64_t>(rate_.value_or(UINT64_MAX) / kPiecesPerSecond,
-                                                    1, storage::BackupStep::kReadBytesMax);
+// All checksums come before the first file, so that a run which then fails knows what to keep.
+std::expected<std::vector<Manifest::File>, std::string> PartPuller::list_files(Client& member) {
+  const auto listed = member.run({"TORC.BACKUP", "FILES", folder_.pull_name()});
+  if (!listed) return std::unexpected(listed.error());
+  const auto sizes = Holder::Json::parse(text_of(**listed), nullptr, false);
+  if (!sizes.is_object() || !std::ranges::all_of(sizes, &Holder::Json::is_number_unsigned))
+    return std::unexpected("its list of files is not understood");
+  std::vector<Manifest::File> files;
+  for (const auto& [name, bytes] : sizes.items()) {
+    if (is_interrupted_) return std::unexpected("interrupted");
+    const auto checksum = member.run({"TORC.BACKUP", "CHECKSUM", folder_.pull_name(), name});
+    if (!checksum) return std::unexpected(checksum.error());
+    const Manifest::File& file =
+        files.emplace_back(name, bytes.get<uint64_t>(), std::string(text_of(**checksum)));
+    if (!file.is_plain()) return std::unexpected("it lists a file that no part can have");
+    count(total_bytes_, file.bytes);
+    const std::scoped_lock lock(mutex_);
+    wanted_.insert(file.checksum);
+  }
+  return files;
+}
+
+Outcome PartPuller::fetch(Client& member, Manifest::File& file) {
+  if (file.bytes <= Manifest::File::kInlineBytesMax) {
+    std::string content;
+    const Outcome received = receive(member, file, [&](std::string_view piece) {
+      content += piece;
+      return Outcome();
+    });
+    file.base64 = absl::Base64Escape(content);
+    return received;
+  }
   OutputFile output;
   if (Outcome begun = folder_.begin(file, output); !begun) return begun;
+  const Outcome received = receive(member, file, std::bind_front(&OutputFile::append, &output));
+  return received ? output.commit() : received;
+}
+
+Outcome PartPuller::receive(Client& member, const Manifest::File& file,
+                            const std::function<Outcome(std::string_view piece)>& take) {
+  const uint64_t piece_bytes = std::clamp<uint64_t>(rate_.value_or(UINT64_MAX) / kPiecesPerSecond,
+                                                    1, storage::BackupStep::kReadBytesMax);
   storage::FileChecksum checksum;
   for (uint64_t offset = 0; offset < file.bytes; offset += piece_bytes) {
     const uint64_t bytes = std::min(piece_bytes, file.bytes - offset);
@@ -71,10 +99,10 @@ Outcome PartPuller::fetch(Client& member, const Manifest::File& file) {
     const std::string_view piece = text_of(**reply);
     if (piece.size() != bytes) return std::unexpected(file.name + " has changed its size");
     checksum.add(piece);
-    if (Outcome written = output.append(piece); !written) return written;
+    if (Outcome taken = take(piece); !taken) return taken;
     count(sent_bytes_, bytes);
   }
-  if (checksum.text() == file.checksum) return output.commit();
+  if (checksum.text() == file.checksum) return {};
   return std::unexpected(file.name + " has arrived with a wrong checksum");
 }
 

@@ -7,9 +7,12 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "daemon/ctl/backup/backup_folder.h"
@@ -28,12 +31,17 @@ class PartPuller {
   // A TakePart (part_maker.h).
   Outcome pull(const Holder& holder, const std::string& owner);
 
-  // REQUIRES for these two: no pull() is running.
+  // REQUIRES for these three: no pull() is running.
   const std::vector<Manifest::Part>& parts() const { return parts_; }
   uint64_t sent_bytes() const { return sent_bytes_; }
+  // The checksums that the members have told, also those whose pull has then failed.
+  const std::set<std::string>& wanted() const { return wanted_; }
 
  private:
-  Outcome fetch(Client& member, const Manifest::File& file);
+  std::expected<std::vector<Manifest::File>, std::string> list_files(Client& member);
+  Outcome fetch(Client& member, Manifest::File& file);
+  Outcome receive(Client& member, const Manifest::File& file,
+                  const std::function<Outcome(std::string_view piece)>& take);
   Outcome read_back(const Manifest::Part& part);
   void wait_to_send(uint64_t bytes);
   void count(uint64_t& counter, uint64_t amount);
@@ -45,6 +53,7 @@ class PartPuller {
 
   std::mutex mutex_;  // guards all that follows
   std::vector<Manifest::Part> parts_;
+  std::set<std::string> wanted_;
   std::chrono::steady_clock::time_point paid_until_;  // for the bytes so far, at the rate
   uint64_t total_bytes_ = 0;
   uint64_t found_bytes_ = 0;  // of files that the folder had

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <cstdio>
 #include <functional>
 #include <optional>
@@ -155,7 +156,13 @@ Outcome restore(Client& client, const RestoreOptions& options) {
   const uint64_t lead_ms = options.ignores_lead ? 0 : backup->lead_ms();
   print(lead_warning(lead_ms, "restore into an empty cluster with --ignore-lead"), stderr);
   Restorer restorer(client, options);
-  const ResumeAdvice advice(options.typed, static_cast<int>(kWriteTimeMax.count()));
+  // By the time of the next try, the directory may have a newer backup.
+  std::vector<std::string> typed = options.typed;
+  if (const auto& name = parts->chosen_name()) {
+    if (name->starts_with('-') && !std::ranges::contains(typed, "--")) typed.emplace_back("--");
+    typed.push_back(*name);
+  }
+  const ResumeAdvice advice(std::move(typed), static_cast<int>(kWriteTimeMax.count()));
   const auto advised = [&advice](const Outcome& written) -> Outcome {
     if (written) return {};
     return std::unexpected("the restore is interrupted: " + written.error() + "\n" +
