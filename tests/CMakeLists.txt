@@ -103,7 +103,8 @@ target_link_libraries(placement_golden PRIVATE torc_flags torc_placement)
 # it exits 1 if it does.
 find_program(TORC_CLANG clang++-22)
 if(TORC_CLANG)
-  file(GLOB placement_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/placement/*.cc)
+  file(GLOB placement_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/placement/*.cc
+       ${PROJECT_SOURCE_DIR}/placement/compat/redis_slots.cc)
   # It would take the standard library of Debian's GCC.
   execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-libgcc-file-name OUTPUT_VARIABLE libgcc COMMAND_ERROR_IS_FATAL ANY)
   cmake_path(GET libgcc PARENT_PATH gcc_folder)

@@ -15,12 +15,12 @@ constexpr const char* kPlainNameWords =
 
 // Whether a backup or one of its files may have this name. No such name leads out of a folder.
 inline bool is_plain_name(std::string_view name) {
-  constexpr size_t kNameBytesMax = 64;
+  constexpr size_t kPlainNameBytesMax = 64;
   const auto is_letter = [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
            c == '_' || c == '.';
   };
-  return !name.empty() && name.size() <= kNameBytesMax && name.front() != '.' &&
+  return !name.empty() && name.size() <= kPlainNameBytesMax && name.front() != '.' &&
          std::ranges::all_of(name, is_letter);
 }
 

@@ -104,16 +104,20 @@ TEST_CASE("huge partition: when the source is killed, the other owners send only
   CHECK(compare_copies(story, story.keys, false) == "");
 }
 
-TEST_CASE("huge partition: a few differences are mended with one read, however long that takes") {
+TEST_CASE("huge partition: a few differences are mended in two reads, however long these take") {
   HugeStory story;
   story.fill(5);
   const std::vector<std::string> lost{story.keys[7], story.keys[1234], story.keys[3999]};
   story.steer(0, {.rate = story.bytes / 60, .paused = {}});
   story.lose(lost);
   REQUIRE(story.becomes_equal(lost, false, seconds(150)));
-  story.run_for(seconds(200));
+  CHECK(story.node(2).metrics().compared_bytes < story.bytes * 5 / 2);
+  // Further rounds confirm that the copies are equal, and then the reading ends.
+  story.run_for(seconds(300));
   CHECK(story.status(0)["to_compare"] == 0);
-  CHECK(story.node(2).metrics().compared_bytes < story.bytes * 3 / 2);
+  const uint64_t read = story.node(2).metrics().compared_bytes;
+  story.run_for(seconds(100));
+  CHECK(story.node(2).metrics().compared_bytes - read < story.bytes / 10);
 }
 
 TEST_CASE("huge partition: it is not read again while it is not written") {

@@ -7,13 +7,14 @@
 #include <utility>
 #include <vector>
 
+#include "placement/compat/redis_slots.h"
+
 namespace torc::node {
 namespace {
 
 nlohmann::ordered_json slots_json(const ClusterView& view, uint32_t partition) {
   if (!view.follows_slots()) return {};
-  constexpr uint32_t kSlots = 16'384;
-  const uint32_t each = kSlots / view.partitions();
+  const uint32_t each = placement::compat::kRedisSlots / view.partitions();
   return {partition * each, (partition + 1) * each - 1};
 }
 

@@ -188,7 +188,7 @@ TEST_CASE("config: a bad value is told with its flag, in one line, and exits wit
       {{"--data-dir", "d", "--partitions", "131072"}, "--partitions 131072"},
       {{"--data-dir", "d", "--policy", "roulette"},
        "--policy roulette: expected balanced, grouped, rendezvous or token-ring"},
-      {{"--data-dir", "d", "--policy", "modulo"}, "--policy modulo: expected balanced, rendezvous"},
+      {{"--data-dir", "d", "--policy", "modulo"}, "--policy modulo: expected balanced, grouped"},
       {{"--data-dir", "d", "--durability", "never"},
        "--durability never: expected sync or interval"},
       {{"--data-dir", "d", "--cache-mib", "0"}, "--cache-mib 0: expected 16MiB..1048576MiB"},

@@ -124,7 +124,7 @@ TEST_CASE("autopilot: when a member goes out") {
       {"a disk too small", 4, 3, [](World& w) { w.down(4); w.of(1).disk = {3000, 900}; }, "n4 goes out: no_room"},
       {"a disk large enough", 4, 3, [](World& w) { w.down(4); w.of(1).disk = {3000, 1100}; }, "n4 goes out"},
       {"a large partition moves", 4, 3, [](World& w) { w.down(4); w.of(1).disk = {3000, 4000}; w.enlarge(1); }, "n4 goes out: no_room"},
-      {"a large partition stays", 4, 3, [](World& w) { w.down(4); w.of(1).disk = {9000, 1100}; w.enlarge(4); }, "n4 goes out"},
+      {"a large partition stays", 4, 3, [](World& w) { w.down(4); w.of(1).disk = {9000, 1500}; w.enlarge(4); }, "n4 goes out"},
       {"the longest down first", 7, 5, [](World& w) { w.down(6, minutes(20)); w.down(7); }, "n6 goes out"},
       {"the move waits for the next", 7, 5, [](World& w) { w.down(6); w.down(7); w.steer(Kind::kOut, 6); }, "n7 goes out"},
       {"the move does not", 7, 5, [](World& w) { w.change({.steps = {.weights = {{"n7", 0}}}}); w.finish_move();

@@ -37,7 +37,7 @@ TEST_CASE("durable state: an empty directory gets a node id, durable before the 
   CHECK(read.names == std::vector<std::string>{"identity", "restarts", "topology", "hlc_ceiling",
                                                "agreement", "expiry_floor", "closed", "copy_ready",
                                                "majority_floor", "addresses", "tags",
-                                               "members_with_users"});
+                                               "members_with_users", "last_backup"});
   CHECK(!bench.is_ready_by(
       {bench.take_request().tag, Status(), storage::ReadMetaResult{Stored(read.names.size())}}));
 
