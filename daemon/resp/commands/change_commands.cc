@@ -161,9 +161,8 @@ void backup(const Arguments& arguments, Connection&, Action& action) {
   if (!is_sound) {
     return answer_error(
         "ERR syntax error: TORC.BACKUP [PREPARE name | HOLD id ms | RELEASE id | "
-        "CREATE name [ID id [MOVING]] | DELETE name | ABOUT name | FILES name | CHECKSUM name file "
-        "| "
-        "READ name file offset bytes | DONE seconds]",
+        "CREATE name [ID id [MOVING]] | DELETE name | ABOUT name | FILES name | "
+        "CHECKSUM name file | READ name file offset bytes | DONE seconds]",
         action);
   }
   request_document(std::move(request), action);
