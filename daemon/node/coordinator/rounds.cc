@@ -140,6 +140,8 @@ void Rounds::unlock(const Row& row, Verb verb) {
 }
 
 void Rounds::renew() {
+  // The locks must lapse during that wait: the holder of the permit may be waiting for one of them.
+  if (std::ranges::any_of(rows, [](const Row& row) { return row.permit.is_waiting(); })) return;
   absl::flat_hash_set<std::pair<uint64_t, uint32_t>> sent;  // ballots, and the numbers of links
   for (const Row& row : rows) {
     for_each_of(row.locked & ~row.round.refused, [&](uint32_t owner) {
@@ -391,6 +393,8 @@ void Rounds::wake(Row& row) {
   again = (again & round.reachable()) | round.unasked();
   if (!is_asking) {
     send_store(row, again);
+  } else if (row.permit.is_waiting()) {
+    // Another ask would keep the lock alive, which renew() avoids during this wait.
   } else if (!is_enough(row, round.answered) || row.bytes_to_admit) {
     for_each_of(was_late ? 0 : round.awaited() & ~row.fetch.awaited,
                 [&](uint32_t owner) { context_.links.on_silence(round.link(owner), row.sent_at); });
