@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -14,7 +15,9 @@ constexpr std::array<const char*, 3> kQueues = {"queue:high", "queue:low", "queu
 // the next one has come, and no sooner: well after kIdleMax and kWokenMax together.
 constexpr Duration kUnwatchedAfter = std::chrono::seconds(6);
 constexpr Duration kIdleMax = std::chrono::milliseconds(100);
-// From a push until a worker at each daemon has its job. The daemons take turns.
+// From a push until each of kWorkersAtOnce workers has its job. Their daemons take turns, so a
+// larger cluster is checked in groups.
+constexpr size_t kWorkersAtOnce = 6;
 constexpr Duration kWokenMax = std::chrono::milliseconds(400);
 // What a lost wake-up may add (docs/QUEUES.md).
 constexpr Duration kLostDelayMax = std::chrono::seconds(1);
@@ -151,17 +154,24 @@ void QueueWorkload::check() {
     cluster_.node(i).disk().config().sync_min = DiskConfig().sync_min;
     cluster_.node(i).disk().config().sync_max = DiskConfig().sync_max;
   }
+  const auto groups = members | std::views::chunk(kWorkersAtOnce) |
+                      std::ranges::to<std::vector<std::vector<size_t>>>();
   cluster_.run_for(kUnwatchedAfter);
-  for (const char* const queue : kQueues)
-    check_wakeups(members, queue, kIdleMax, kWokenMax, ": no wake-up has come");
+  for (const std::vector<size_t>& group : groups) {
+    for (const char* const queue : kQueues)
+      check_wakeups(group, queue, kIdleMax, kWokenMax, ": no wake-up has come");
+  }
 
   for (const size_t i : members) {
     cluster_.node(i).set_sieve(
         [](const pb::Envelope& message) { return message.has_publications(); });
   }
-  for (const char* const queue : kQueues)
-    check_wakeups(members, queue, 2 * kLostDelayMax, kWokenMax + kLostDelayMax,
-                  ": no poll has come");
+  for (const std::vector<size_t>& group : groups) {
+    for (const char* const queue : kQueues) {
+      check_wakeups(group, queue, 2 * kLostDelayMax, kWokenMax + kLostDelayMax,
+                    ": no poll has come");
+    }
+  }
   for (const size_t i : members) cluster_.node(i).set_sieve({});
 
   const auto is_lost = [this](const std::string& job) { return !taken_.contains(job); };
