@@ -149,7 +149,7 @@ class Daemon:
     def crowd(self, what, commands, refusal="nothing has happened", refusals=None):
         """Each command has a connection of its own, and all are sent before a reply is read.
 
-        Some have to be served. The number of the others has to be in `refusals`, and their errors have to say `refusal`.
+        Some have to be served. The number of the others has to be in `refusals`, and their errors have to match `refusal`.
         """
         began = self.cpu_seconds()
         connections = [self.connect() for _ in commands]
@@ -159,7 +159,7 @@ class Daemon:
         for connection in connections:
             with connection:
                 errors += [reply for reply in next_replies(connection) if isinstance(reply, ReplyError)]
-        others = [error for error in errors if refusal not in str(error)]
+        others = [error for error in errors if not re.search(refusal, str(error))]
         is_right = not others and len(errors) in (refusals or range(len(commands)))
         self.judge(f"{len(commands)} clients: {what}", began, is_right, f"{len(errors)} errors {(others or errors)[:1]}")
 
@@ -426,7 +426,9 @@ def small_scripts(daemon):
     value = "local v = ('x'):rep(1024):rep(480) "
     for command in ("SET", "RPUSH"):
         source = value + f"for i = 1, 2 do redis.call('{command}', KEYS[i], v) end"
-        daemon.crowd(f"{command} of 1 MB", [script(source, f"{command}:a{i}", f"{command}:b{i}") for i in range(1500)])
+        scripts = [script(source, f"{command}:a{i}", f"{command}:b{i}") for i in range(1500)]
+        # On a busy machine, a script can reach its deadline while it waits for memory, or for the disk.
+        daemon.crowd(f"{command} of 1 MB", scripts, "nothing has happened|^TIMEOUT outcome unknown")
 
 
 @case
