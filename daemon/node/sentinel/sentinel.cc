@@ -1,5 +1,7 @@
 #include "daemon/node/sentinel/sentinel.h"
 
+#include <xxhash.h>
+
 #include <algorithm>
 #include <format>
 #include <functional>
@@ -12,13 +14,11 @@ namespace torc::node {
 
 namespace {
 
-constexpr std::string_view kUpChannel = "-sdown";
-
 std::string host_and_port(const Candidate& daemon) {
   return daemon.host + " " + std::to_string(daemon.port);
 }
 
-// The payload on +sdown and -sdown.
+// The payload on +sdown.
 std::string master_words(const std::string& name, const Candidate& daemon) {
   return "master " + name + " " + host_and_port(daemon);
 }
@@ -41,7 +41,7 @@ void Sentinel::on_request(RequestId id, const SentinelRequest& request) {
   rank_for(request.client, ranked);
   const SentinelFacts facts = facts_of(ranked);
   const uint32_t number = master_number(facts.name, request.name).value_or(0);
-  if (number != 0) numbered_.at(number - 1).is_asked_for = true;
+  if (number != 0) numbered_.at(number - 1).askers.set(bit_of(request.client));
   const Candidate* const master = facts.master(number);
   if (master != nullptr && !hosts_.empty()) {
     if (number != 0) {
@@ -188,19 +188,18 @@ void Sentinel::gather(uint32_t number, const Candidate& next) {
   const Candidate from = stray->second;
   master.daemons = {{next.id, next}};
   const std::string name = master_name(runtime_.config.sentinel_name, number);
-  // node-redis hears only these, and then asks again whatever the name. It listens where it has
-  // asked, so clients of the other masters are spared them unless this one is in use here.
-  if (master.is_asked_for && has_gone(from)) {
-    tell_all_subscribers(kDownChannel, master_words(name, from));
-  } else if (master.is_asked_for) {
-    tell_all_subscribers(kUpChannel, master_words(name, next));
+  const bool is_down = has_gone(from);
+  for (const auto& [connection, host] : subscribers_) {
+    // node-redis hears only +sdown, and then asks again whatever the name. It may drop a sound
+    // connection for the answer, so programs of other masters are spared that message.
+    if (is_down && master.askers[bit_of(host)])
+      broker_.tell(connection, kDownChannel, master_words(name, from));
+    broker_.tell(connection, kSwitchChannel, switch_words(name, from, next));
   }
-  tell_all_subscribers(kSwitchChannel, switch_words(name, from, next));
 }
 
-void Sentinel::tell_all_subscribers(std::string_view channel, const std::string& payload) {
-  for (const uint32_t connection : subscribers_ | std::views::keys)
-    broker_.tell(connection, channel, payload);
+size_t Sentinel::bit_of(const Address& client) {
+  return XXH3_64bits(client.ip.data(), client.ip.size()) % kAskerBits;
 }
 
 // A library that listens to one Sentinel only then asks again, and moves on to another.

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <array>
+#include <bitset>
 #include <chrono>
 #include <cstdint>
 #include <map>
@@ -49,6 +50,9 @@ class Sentinel final : public Part {
   bool trusts_view() const { return trusts_view_; }
 
  private:
+  static constexpr size_t kAskerBits = 4096;
+  static size_t bit_of(const Address& client);
+
   // The daemons at which some clients may be.
   using Daemons = std::map<NodeId, Candidate>;
 
@@ -70,7 +74,8 @@ class Sentinel final : public Part {
   struct NumberedMaster {
     // The daemon that was announced last, and the answers since. Empty without subscribers.
     Daemons daemons{};
-    bool is_asked_for = false;  // by its name, at this daemon
+    // The IP addresses from which this daemon was asked for it by name. Several can share a bit.
+    std::bitset<kAskerBits> askers{};
   };
 
   void on_subscriber_changed(uint32_t connection, const SubscribeRequest& request);
@@ -86,7 +91,6 @@ class Sentinel final : public Part {
   void redirect(Host& host, const Candidate& next);
   void tell_all_masters(uint32_t connection, const Candidate& next);
   void gather(uint32_t number, const Candidate& next);
-  void tell_all_subscribers(std::string_view channel, const std::string& payload);
   void send_subscribers_away();
 
   Runtime& runtime_;

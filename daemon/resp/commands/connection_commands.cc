@@ -236,6 +236,11 @@ void client(const Arguments& arguments, Connection& connection, Action& action) 
   if (verb == "CAPA" && size > 2) return answer_ok(connection, action);  // torc never redirects
   if (verb == "INFO" && size == 2) return writer.verbatim(client_line(connection));
   if (verb == "REPLY" && size == 3) return client_reply(arguments[2], connection, action);
+  // These would reach the keys, or the connections of the other ports.
+  if (connection.info.port == Port::kSentinel &&
+      (verb == "TRACKING" || verb == "KILL" || verb == "UNBLOCK")) {
+    return answer_refusal("ERR use the client port for CLIENT " + std::string(verb), action);
+  }
   if (verb == "LIST") return client_list(arguments, connection, action);
   if (verb == "KILL" && size > 2) return client_kill(arguments, connection, action);
   if (verb == "UNBLOCK" && size > 2) return client_unblock(arguments, connection, action);
