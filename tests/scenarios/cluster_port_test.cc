@@ -209,7 +209,7 @@ TEST_CASE("cluster port: a client that listens at all masters hears of each writ
     if (news.has_key()) heard_keys[connection].insert(news.key());
     heard_keys[connection].insert_range(news.invalidation().keys());
   };
-  story.call(0, node::NotificationsRequest{node::parse_event_classes("E$").value()});
+  story.call(0, node::NotificationsRequest{node::parse_event_classes("E$")});
   story.run_for(seconds(1));
   for (size_t i = 0; i < story.size(); ++i) {
     story.call(i,

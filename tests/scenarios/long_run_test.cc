@@ -180,11 +180,13 @@ TEST_CASE("long runs: those that wait behind an oversized script hold up no smal
 
   // The commands need one page after the other, so they have a permit when they outgrow it.
   std::vector<pb::Step> steps;
+  steps.reserve(200);
   for (int i = 0; i < 200; ++i) steps.push_back(call_step({"LINDEX", "huge", std::to_string(i)}));
   std::string elements;
-  story.submit(1, request_on({"huge"}, std::move(steps)),
+  story.submit(1, request_on({"huge"}, steps),
                [&](const node::Reply* reply) { elements = heard_of(*reply); });
   std::vector<RunStory::Answer> waiting;
+  waiting.reserve(16);
   for (int i = 0; i < 16; ++i)
     waiting.push_back(story.begin(1, hoard + "return #s", {"b" + std::to_string(i)}));
   story.run_for(seconds(5));

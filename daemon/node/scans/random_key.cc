@@ -1,6 +1,7 @@
 #include "daemon/node/scans/random_key.h"
 
 #include <algorithm>
+#include <cassert>
 #include <chrono>
 #include <iterator>
 #include <set>
@@ -67,6 +68,7 @@ void extend_sample(Runtime& runtime, const std::shared_ptr<KeySample>& sample) {
 
 // A cursor in another master's partition would lead to the same few keys most of the time.
 uint64_t random_cursor(uint64_t random, uint32_t partitions, const SlotMasters* masters) {
+  assert(partitions > 0);
   std::vector<uint32_t> own;
   for (uint32_t partition = 0; masters != nullptr && partition < partitions; ++partition) {
     if (masters->is_own(partition)) own.push_back(partition);
