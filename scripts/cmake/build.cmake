@@ -12,6 +12,7 @@ if(PROJECT_IS_TOP_LEVEL)
   endif()
   # No object names the checkout, so all checkouts and worktrees share one cache.
   add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}=..)
+  set(CMAKE_UNITY_BUILD_RELOCATABLE ON)
   find_program(MOLD mold)
   if(MOLD)
     # The mold of Debian 13 cannot read the script by which GCC adds libatomic, and torc does not use that library.
