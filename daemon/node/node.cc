@@ -1,6 +1,8 @@
 #include "daemon/node/node.h"
 
 #include <algorithm>
+#include <cassert>
+#include <concepts>
 #include <ranges>
 #include <utility>
 #include <variant>
@@ -12,6 +14,14 @@
 namespace torc::node {
 
 namespace {
+
+template <typename... Handler>
+struct Handlers : Handler... {
+  using Handler::operator()...;
+};
+
+template <typename Kind, typename... Kinds>
+concept OneOf = (std::same_as<Kind, Kinds> || ...);
 
 // Nullopt unless it is a request on keys, which is moved.
 std::optional<Command> command_from(RequestId id, Request& request, Instant deadline) {
@@ -351,11 +361,7 @@ bool Node::Impl::run(RequestId id, Request& request, Instant deadline) {
     coordinator_.run(*std::move(command));
     return false;
   }
-  if (auto* scan = std::get_if<ScanRequest>(&request)) {
-    scanner_.on_scan(id, std::move(*scan));
-  } else {
-    run_for_client(id, request);
-  }
+  run_for_client(id, request);
   return true;
 }
 
@@ -427,74 +433,90 @@ bool Node::Impl::refuses(RequestId id, const Request& request) {
   return false;
 }
 
+// A request that has no handler here does not compile.
 void Node::Impl::run_for_client(RequestId id, Request& request) {
-  if (auto* keys = std::get_if<KeysRequest>(&request)) {
-    scanner_.on_keys(id, std::move(*keys));
-  } else if (auto* random = std::get_if<RandomKeyRequest>(&request)) {
-    answer_random_key(runtime_, cluster_, id, std::move(*random));
-  } else if (auto* script = std::get_if<ScriptRequest>(&request)) {
-    scripts_.on_script(id, std::move(*script));
-  } else if (auto* blocking = std::get_if<BlockingRequest>(&request)) {
-    waiters_.on_request(id, std::move(*blocking));
-  } else if (const auto* flush = std::get_if<FlushRequest>(&request)) {
-    flusher_.on_request(id, *flush, exceeds_majority(flush->level, *cluster_.view));
-  } else if (const auto* setting = std::get_if<NotificationsRequest>(&request)) {
-    flusher_.set_event_classes(id, setting->classes.value_or(0));
-  } else if (const auto* publish = std::get_if<PublishRequest>(&request)) {
-    broker_.on_publish(id, *publish);
-  } else if (const auto* subscribe = std::get_if<SubscribeRequest>(&request)) {
-    broker_.on_subscribe(id, *subscribe);
-  } else if (const auto* topics = std::get_if<TopicsRequest>(&request)) {
-    broker_.on_topics(id, *topics);
-  } else if (const auto* hot = std::get_if<HotKeysRequest>(&request)) {
-    runtime_.env.answer(id, hot_keys_.reply_to(*hot, runtime_.now.at));
-  } else if (auto* owners = std::get_if<OwnersRequest>(&request)) {
-    runtime_.env.answer(id, owners_reply(cluster_, owners->key));
-  } else if (const auto* ring = std::get_if<RingRequest>(&request)) {
-    runtime_.env.answer(id, TextReply{ring_.text(ring->shows_seed)});
-  } else if (const auto* tag = std::get_if<TagRequest>(&request)) {
-    tags_.on_request(id, *tag);
-  } else if (const auto* plan = std::get_if<PlanRequest>(&request)) {
-    changes_.on_plan(id, *plan);
-  } else if (const auto* commit = std::get_if<CommitRequest>(&request)) {
-    changes_.on_commit(id, *commit);
-  } else if (std::holds_alternative<AbortRequest>(request)) {
-    changes_.on_abort(id);
-  } else if (std::holds_alternative<FinalizeRequest>(request)) {
-    changes_.on_finalize(id);
-  } else if (const auto* loss = std::get_if<AcceptLossRequest>(&request)) {
-    disk_doubt_.accept_loss(id, loss->member);
-  } else if (const auto* migration = std::get_if<MigrationRequest>(&request)) {
-    migration->is_question() ? status_.on_migration(id) : changes_.on_migration(id, *migration);
-  } else if (const auto* autopilot = std::get_if<AutopilotRequest>(&request)) {
-    autopilot->is_question() ? status_.on_autopilot(id) : changes_.on_autopilot(id, *autopilot);
-  } else if (const auto* repair = std::get_if<RepairRequest>(&request)) {
-    repairer_.on_request(id, *repair);
-  } else if (auto* backup = std::get_if<BackupRequest>(&request)) {
-    backups_.on_request(id, std::move(*backup));
-  } else if (std::holds_alternative<TimeRequest>(request)) {
-    time_desk_.on_request(id);
-  } else if (const auto* asked = std::get_if<DurabilityRequest>(&request)) {
-    runtime_.env.answer(id, durability_reply(*cluster_.view, time_.best_time_ms(), *asked));
-  } else if (const auto* size = std::get_if<SizeRequest>(&request)) {
-    status_.on_size(id, *size);
-  } else if (auto* info = std::get_if<InfoRequest>(&request)) {
-    on_info(id, std::move(*info));
-  } else {
-    status_.on_status(id);
-  }
+  Env& env = runtime_.env;
+  const Handlers handlers{
+      [&](ScanRequest& scan) { scanner_.on_scan(id, std::move(scan)); },
+      [&](KeysRequest& keys) { scanner_.on_keys(id, std::move(keys)); },
+      [&](RandomKeyRequest& random) {
+        answer_random_key(runtime_, cluster_, id, std::move(random));
+      },
+      [&](ScriptRequest& script) { scripts_.on_script(id, std::move(script)); },
+      [&](BlockingRequest& blocking) { waiters_.on_request(id, std::move(blocking)); },
+      [&](FlushRequest& flush) {
+        flusher_.on_request(id, flush, exceeds_majority(flush.level, *cluster_.view));
+      },
+      [&](NotificationsRequest& setting) {
+        flusher_.set_event_classes(id, setting.classes.value_or(0));
+      },
+      [&](PublishRequest& publish) { broker_.on_publish(id, publish); },
+      [&](SubscribeRequest& subscribe) { broker_.on_subscribe(id, subscribe); },
+      [&](TopicsRequest& topics) { broker_.on_topics(id, topics); },
+      [&](HotKeysRequest& hot) { env.answer(id, hot_keys_.reply_to(hot, runtime_.now.at)); },
+      [&](OwnersRequest& owners) { env.answer(id, owners_reply(cluster_, owners.key)); },
+      [&](RingRequest& ring) { env.answer(id, TextReply{ring_.text(ring.shows_seed)}); },
+      [&](TagRequest& tag) { tags_.on_request(id, tag); },
+      [&](PlanRequest& plan) { changes_.on_plan(id, plan); },
+      [&](CommitRequest& commit) { changes_.on_commit(id, commit); },
+      [&](AbortRequest&) { changes_.on_abort(id); },
+      [&](FinalizeRequest&) { changes_.on_finalize(id); },
+      [&](AcceptLossRequest& loss) { disk_doubt_.accept_loss(id, loss.member); },
+      [&](MigrationRequest& migration) {
+        if (migration.is_question()) return status_.on_migration(id);
+        changes_.on_migration(id, migration);
+      },
+      [&](AutopilotRequest& autopilot) {
+        if (autopilot.is_question()) return status_.on_autopilot(id);
+        changes_.on_autopilot(id, autopilot);
+      },
+      [&](RepairRequest& repair) { repairer_.on_request(id, repair); },
+      [&](BackupRequest& backup) { backups_.on_request(id, std::move(backup)); },
+      [&](TimeRequest&) { time_desk_.on_request(id); },
+      [&](DurabilityRequest& asked) {
+        env.answer(id, durability_reply(*cluster_.view, time_.best_time_ms(), asked));
+      },
+      [&](SizeRequest& size) { status_.on_size(id, size); },
+      [&](InfoRequest& info) { on_info(id, std::move(info)); },
+      [&](StatusRequest&) { status_.on_status(id); },
+      // These never come here. run() gives the requests on keys to the coordinator, and
+      // on_command() answers the others even while the daemon refuses clients.
+      [](OneOf<RecordRequest, PutRequest, CausalPutRequest, StepsRequest, TransactionRequest,
+               ClientsRequest, SentinelRequest, TrackRequest, UnblockRequest> auto&) {
+        assert(false);
+      },
+  };
+  std::visit(handlers, request);
 }
 
 // ---- What follows from an input
 
+// The parts of the Node do not call each other. Each one notes what has changed, and these steps
+// pass that on, in an order in which each step sees the results of the earlier ones.
 void Node::Impl::follow_up() {
-  runtime_.scheduler.run();  // first: what follows asks for the results of tasks
+  runtime_.scheduler.run();
+  follow_moved_members();
+  follow_own_state();
+  follow_disk();
+  follow_membership();
+  do {
+    scanner_.follow_up();
+    repairer_.follow_up();
+  } while (take_own_messages() || runtime_.permits.grant() || coordinator_.follow_up() ||
+           waiters_.follow_up() || run_inner_requests() || runtime_.scheduler.run());
+  follow_clients();
+}
+
+void Node::Impl::follow_moved_members() {
   if (gossip_.has_moved()) {
     for (const NodeId member : gossip_.take_moved()) return_check_.on_moved(member);
   }
   if (return_check_.has_released()) {
     for (pb::Envelope& message : return_check_.take_released()) on_peer_message(message);
   }
+}
+
+void Node::Impl::follow_own_state() {
   if (disk_doubt_.take_ready()) state_.start();
   if (state_.take_ready()) on_state_ready();
   if (const auto before = keeper_.take_view_change()) on_view_changed(before->get());
@@ -503,6 +525,9 @@ void Node::Impl::follow_up() {
     coordinator_.on_clock_ready();
     if (is_member()) replica_.on_clock_ready();
   }
+}
+
+void Node::Impl::follow_disk() {
   if (!status_.damage().empty()) disk_doubt_.on_damage(status_.damage());
   // As when a compaction has met it: only reads tell in which partitions it is.
   if (status_.take_new_damage()) {
@@ -525,6 +550,9 @@ void Node::Impl::follow_up() {
     ranges_.restart(true);
     repairer_.on_doubt_changed();
   }
+}
+
+void Node::Impl::follow_membership() {
   if (rack_check_.is_due() && is_member() && !disk_.is_doubtful && !disk_doubt_.lacks_epoch() &&
       cluster_.told_epoch <= cluster_.view->epoch()) {
     rack_check_.judge();
@@ -543,11 +571,9 @@ void Node::Impl::follow_up() {
     copy_receiver_.on_liveness_changed();
     repairer_.on_liveness_changed();
   }
-  do {
-    scanner_.follow_up();
-    repairer_.follow_up();
-  } while (take_own_messages() || runtime_.permits.grant() || coordinator_.follow_up() ||
-           waiters_.follow_up() || run_inner_requests() || runtime_.scheduler.run());
+}
+
+void Node::Impl::follow_clients() {
   broker_.follow_up();
   notifier_.follow_up();
   const Sentinel::Fitness fit = fitness();

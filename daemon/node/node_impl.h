@@ -221,6 +221,11 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   bool take_own_messages();
   // Passes on what one part has changed and other parts need to know.
   void follow_up();
+  void follow_moved_members();
+  void follow_own_state();
+  void follow_disk();
+  void follow_membership();
+  void follow_clients();
   // The daemon has left the cluster, or a part has planned its end.
   void follow_end();
   void follow_catch_up();

@@ -55,7 +55,7 @@ std::string describe(const pb::Envelope& message) {
   for (const auto& [head, key, record] : entries_of(message)) {
     text += describe_round(head.round) + kVerbs.at(std::to_underlying(head.verb)) + " " +
             node::printable(key, 24) +
-            (record.empty() ? " " + describe_hlc(head.time) : describe_record(record));
+            (record.empty() ? " " + describe_hlc(head.ballot) : describe_record(record));
   }
   for (storage::FixedReader reader(message.batch_reply().entries()); !reader.rest().empty();) {
     const auto head = reader.take<node::ReplyHead>();

@@ -1,17 +1,17 @@
-// Batch: commands that go through ask, run and store together, and the keys of these (README.md).
-// It is the commands on one key, a pipeline, or transactions. Whatever is irregular has one remedy:
-// the commands that it concerns leave, and go on in another batch, or back to their session.
-// Each command is answered once, by its deadline. Owned by the Coordinator.
+// Batch: commands that go through the protocol together, with a row for each of their keys. Each
+// kind of batch is a subclass, whose go() tells its steps in order (README.md). This class has what
+// they share: it runs the commands, watches their deadlines, and lets them leave.
+// Each command is answered once, by its deadline. The Coordinator owns all batches.
 #pragma once
 
 #include <cstdint>
-#include <list>
-#include <map>
 #include <memory>
+#include <optional>
 #include <span>
-#include <string>
+#include <string_view>
 #include <vector>
 
+#include "daemon/node/coordinator/attempts.h"
 #include "daemon/node/coordinator/execution.h"
 
 namespace torc::node {
@@ -20,240 +20,163 @@ class Coordinator;
 
 class Batch {
  public:
+  // With the type of the commands, the mode selects the subclass.
   enum class Mode : uint8_t {
-    kRead,  // it asks without a ballot, and stores nothing
-    kWeak,  // it does not ask
-    kWrite,
-  };
-  // A store with an effect. It may count, whatever the owners have answered.
-  struct Sent {
-    uint64_t ballot;
-    std::vector<Outcome> outcomes;
-  };
-  // What commands bring along from their earlier batches.
-  struct Past {
-    uint32_t tries = 0;
-    uint32_t overtaken = 0;  // executions
-    bool lacked_time = false;
-    Duration pause{};  // before it asks
-    // Once a store was sent, the commands of its key stay together until their outcome is known.
-    std::vector<Sent> sent{};
-    uint64_t flush = 0;             // the last one of the key's database before that
-    uint64_t hold = 0;              // the ballot under which their pipeline has happened
-    std::vector<NodeId> holders{};  // of that
-    std::vector<NodeId> keepers{};  // those holders that have taken its store
-
-    bool is_bound() const { return !sent.empty() || hold != 0; }
+    kRead,   // The batch asks without a ballot.
+    kWeak,   // The batch stores without asking.
+    kWrite,  // The batch asks for promises, and then stores.
   };
 
-  // A large transaction has so much more time.
-  static constexpr Duration kTimePerKey = std::chrono::microseconds(200);
+  Batch(Coordinator& coordinator, std::vector<Command> commands, Mode mode, Attempts attempts);
+  virtual ~Batch() = default;
 
-  Batch(Coordinator& coordinator, std::vector<Command> commands, Mode mode, Past past);
-  ~Batch() {
-    context_.transaction_bytes -= read_bytes_;
-    context_.transaction_keys -= large_keys_;
-  }
+  // ---- For the Coordinator
 
-  // It has its turn on all its keys.
+  // Begins the batch, which is now the first in the queues of all its keys.
   void start();
-  // It has not, and gives up in time.
+  // Called while other batches are ahead on its keys. Fails the commands that run out of time.
   void wait();
-  // The commands from this one on leave.
-  void cut(size_t size);
-  // Another batch has taken them before it began.
+  // Keeps the first `size` commands. The others go on in a new batch, or return to their session.
+  virtual void cut(size_t size);
+  // Ends a batch whose commands another batch has taken before it began.
   void give_up_commands();
 
-  bool is_transaction() const { return is_transaction_; }
-  bool is_heal() const { return heal_ != nullptr; }
-  const ProbeRequest* probe() const { return commands.front().as<ProbeRequest>(); }
-  // Those that wait for it have time until then, since it runs long or waits for one that does.
-  Instant runs_long_until() const;
   bool has_begun() const { return stage_ != Stage::kWaiting; }
+  virtual bool waits_in_queues() const { return false; }
+  virtual bool is_transaction() const { return false; }
+  // Returns null unless the batch is a heal.
+  virtual const HealRequest* heal() const { return nullptr; }
+  // The batches behind this one get time until then, if it runs long or waits for one that does.
+  virtual Instant runs_long_until() const;
 
-  // ---- Of the Coordinator, until it begins
   std::vector<Command> commands;
   const Mode mode;
-  Past past;
-  std::vector<uint64_t> lines;  // in which it stands; 0: not any more
-  size_t behind = 0;            // in so many it is not the first
-  size_t counted_keys = 0;
-  bool has_strangers = false;  // some of its transactions have no key in common
-  std::list<Batch>::iterator self;
+  Attempts attempts;
 
- private:
-  enum class Stage : uint8_t {
-    kWaiting,
-    kAsking,
-    kRunning,
-    kStoring,    // records, each of which counts for its commands
-    kIntending,  // intents, which count for nothing yet
-    kStaging,    // intents and their list, which are a commit once all are stored
-    kDeciding,   // nobody here knows the outcome
-    kResolving,
-    kEnded,
-  };
-  static constexpr uint32_t kNoCommand = UINT32_MAX;
+  // The Coordinator keeps these.
+  std::vector<uint64_t> queues;  // The batch stands in these queues; 0 marks one that it has left.
+  size_t behind = 0;             // In so many of them it is not the first.
+  size_t counted_keys = 0;       // So many of its keys count against the limit for transactions.
+  bool has_strangers = false;    // Some of its transactions have no key in common.
+  size_t index = 0;              // This is its place among all batches.
 
-  // ---- The path (batch.cc)
-  Task<> go();
-  void set_terms();
-  void add_key(std::string_view name);
-  void begin_look();
+  // ---- For subclasses and their Proposer. A row may be gone after any of these but forget().
+
+  // Releases the row's lock and drops its record, so that the next ask() asks for it again.
+  virtual void forget(Row& row);
+  // Called when the ask of a row has ended without a record to build on.
+  virtual void on_setback(Row& row, News news) = 0;
+  // Called when a row has trouble that may not concern all commands. Returns true if the batch has
+  // let commands leave for that reason, and false if the trouble concerns all of them.
+  virtual bool separate_from(Row& /*row*/) { return false; }
+  // Fails a lone command. Several commands try again apart, since only some may deserve the error.
+  void fail_alone(const ErrorReply& error);
+
+ protected:
+  enum class Stage : uint8_t { kWaiting, kAsking, kRunning, kStoring, kCommitting, kEnded };
+  using Ballot = Rounds::Terms::Ballot;
+
+  // Takes the commands through the protocol. All of them have left when it returns.
+  virtual Task<> go() = 0;
+
+  // ---- Ask
+
+  void set_terms(Ballot ballot, Level level, bool needs_majority);
+  void add_row(std::string_view key);
+  void watch_deadlines();
+  // Asks the owners for all rows that have no answer, until each has its base or has left.
   Task<> ask();
+  void begin_asking();
   void on_asked(Row& row, News news);
-  // False: it has to ask for more, or its commands have left.
-  Task<bool> run();
-  bool is_one_moment();
-  bool judge_run();
-  // False: the owners may lack the room for its records. It runs again, or its commands have left.
-  bool is_admitted();
-  bool has_room_for_intents();
-  // The transactions of this daemon hold too much together, and this one is not small.
-  bool must_wait_for_memory() const;
-  Task<> store();
-  void on_stored(Row& row, News news);
-  void answer_row(Row& row);
+  // Called when enough owners have answered. Returns kEnough once the row has its base, which is
+  // the record on which the commands run, and kNone while it waits for more. Other news is a
+  // setback.
+  virtual News judge(Row& row) = 0;
+  virtual void on_base(Row& /*row*/) {}
+  // Returns the error for the commands of a row whose ask has failed.
+  static ErrorReply error_of(const Row& row);
 
-  // ---- The store of transactions (batch_commit.cc)
-  Task<> commit();
-  void intend(Row& row);
-  Task<> commit_at_once();
-  // Not all intents may be stored. Without an error, it can try again.
-  void stop_staging(std::optional<ErrorReply> error);
-  Task<> commit_in_turn();
-  std::string intended_keys() const;
-  // False: nobody can tell what the decision is.
-  Task<bool> decide(bool commits, const std::string& keys);
-  Task<> finish();
-  Task<bool> resolve();
-  Task<bool> resolve_passed();
-  Task<> delete_decision();
-  Task<> await_company();
+  // ---- Run
 
-  // ---- What the owners' records say (batch_records.cc)
-  void judge_read(Row& row);
-  Task<> heal();
-  void end_heal(Row& row, ReplicaSet failed);
-  void judge_promise(Row& row);
-  void judge_probe(Row& row, Copy& base);
-  // False: some decisions must be stored first.
-  bool take_proofs(Row& row, const storage::RecordView& locked, bool can_keep);
-  Task<> await_decisions();
-  // False: the row waits for more answers, or has left.
-  bool judge_doubt(Row& row, const storage::RecordView& base);
-  bool builds_on_records() const;
-  Task<> write_back();
-  // Null: it is not known to be stored.
-  const CoordinatorContext::Decision* decision_of(const std::string& name) const;
-  bool look_up_sent(const Row& row, const storage::RecordView& base);
-  void take_time(const Row& row);
-  void grant(Row& row, Copy& base);
-  // False: they are too few to count.
-  bool count(Row& row, size_t bytes);
-  void forget(Row& row);
-  // False: there are no new ones.
-  bool add_keys_of_transactions();
-  // False: its commands have left.
-  bool has_room_for_keys(size_t keys, size_t bytes);
+  // Runs these commands on the bases. Returns false if the batch has to ask for more keys, or if
+  // its commands have left. With a `generation`, even the first run can make a large collection.
+  Task<bool> run(std::span<const Command> due, std::optional<uint64_t> generation = {});
+  // Called before a run waits for pages or a thread. Returns false if commands have left instead.
+  virtual bool prepare_long_run() { return true; }
+  virtual void on_lacking_keys() { carry_over(Mode::kWrite); }
+  // Returns true if the run counts. Otherwise it reopens the rows whose promise is outdated, whose
+  // value the run has lacked, or whose new record has no memory permit yet.
+  bool are_rows_ready();
+  // Returns the bytes for which the row needs a permit to keep the record that the run has made.
+  virtual size_t needed_room_of(const Row& /*row*/) { return 0; }
 
-  // ---- How commands leave (batch_cut.cc). A row may be gone after any of these.
+  // ---- How commands leave. A row may be gone after any of these.
+
   void answer(Command& command, Outcome&& outcome);
+  // Answers each command with its outcome of the run.
   void answer_all();
   void fail(Command& command, const ErrorReply& error);
-  void fail(Row& row, const ErrorReply& error);
   void fail(const ErrorReply& error);
-  // For an error that only some of the commands may deserve.
-  void fail_alone(const ErrorReply& error);
-  void leave(Row& row);
-  void drop_commands();
-  void end();
-  void move_on(std::span<Command> leaving, Mode next_mode, Past next_past);
-  // Cuts a pipeline before this key. True: it is the first, and the pipeline is cut behind it.
-  bool isolate(const Row& row);
-  // All go on in another batch; of a pipeline, those on its first key.
-  void carry_over(Mode next_mode);
+  // Moves the commands into a new batch, which is the next in the queues of their keys.
+  virtual void carry_over(Mode next_mode);
   void try_again(Duration pause = {});
-  // Those of a key whose store was refused.
-  void store_again(Row& row);
-  // Each client goes on by itself.
+  // Moves each command into a batch of its own.
   void split();
-  bool are_alike() const;
-  void on_wake();
-  Task<> abort();
-  bool drop_overdue();
-  void look_at_late_keys();
-  ErrorReply overdue_error(const Command& command) const;
-  Instant extended_until() const;
-  Instant deadline_of(const Command& command) const;
-  Instant last_begin_of(const Command& command) const;
+  void move_on(std::span<Command> leaving, Mode next_mode, Attempts next_attempts);
+  // REQUIRES: all commands are answered, or have moved on.
+  void drop_commands();
+  virtual void on_commands_gone() { rounds_.truncate(0); }
 
-  template <typename Visit>
-  void for_each_on(const Row& row, Visit visit) const {
-    for (uint32_t i = next_on_key_[commands.size() + rounds_.index_of(row)]; i != kNoCommand;
-         i = next_on_key_[i]) {
-      visit(i);
-    }
-  }
-  bool are_all_blind() const { return std::ranges::all_of(commands, &Command::is_blind); }
-  bool locks_keys() const { return is_transaction_ && mode == Mode::kWrite; }
+  // ---- Deadlines
+
+  virtual void on_timer_in_queue() = 0;
+  // Fails the commands that have waited in a queue for too long to begin.
+  void expire_waiting(std::string_view why);
+  virtual void on_timer_after_start();
+  // Fails the commands that have reached their deadline. Returns true if there were any.
+  bool drop_overdue();
+  // Called when some commands have reached their deadline, and others have time left.
+  virtual void go_on_without_overdue() = 0;
+  // Lets commands leave that wait too long for keys which are not their own.
+  virtual void check_slow_keys() = 0;
+  virtual ErrorReply overdue_error(const Command& command) const;
+  virtual Instant deadline_of(const Command& command) const;
+  virtual Instant deadline_in_next_batch(const Command& command, Mode next_mode,
+                                         const Attempts& next_attempts) const;
+  // While long work makes progress, no command of the batch times out before this.
+  Instant extended_until() const;
+  const Command& most_urgent() const;
+  // Destroys the running coroutine, wherever it waits, and runs `rest` in its place.
+  void replace_task(Task<> rest);
+  // Destroys the running coroutine, and ends the batch.
+  void cancel();
+  void end();
+
   KeyRun& key_of(const Row& row) { return run_.keys[rounds_.index_of(row)]; }
-  // Its name in the logs. A key has two lines of writes at each daemon, by the level.
-  NodeId writer() const {
-    return {context_.cluster.self.value ^ uint64_t{rounds_.terms.level != Level()}};
-  }
   Instant now() const { return runtime_.now.at; }
 
   Coordinator& coordinator_;
   CoordinatorContext& context_;
   Runtime& runtime_;
-  const bool is_transaction_;
-  std::unique_ptr<HealRequest> heal_;
   Stage stage_ = Stage::kWaiting;
   Rounds rounds_;
   std::vector<Row>& rows_ = rounds_.rows;
-  Run run_;  // its keys are those of the rows
-  std::optional<uint64_t> now_ms_;
-  Instant timed_at_{};                        // for that
-  std::vector<Outcome>* happened_ = nullptr;  // in `past`: the outcomes of a store that counts
-  std::vector<uint32_t> next_on_key_;         // by command; then by row, the first
-  Instant granted_at_ = kNever;               // its first key
-  bool has_gathered_ = false;
-  Instant extended_until_{};  // the deadline, by executions
+  Run run_;  // Its keys correspond to the rows.
+  Instant extended_until_{};
 
-  std::map<std::string, bool> undecided_;  // their keys, and whether they are known to commit
-  size_t undecided_row_ = 0;               // the last one that has met one
-  std::map<std::string, CoordinatorContext::Decision> decided_;  // by those waits
-
-  // Of transactions:
-  size_t busy_ = SIZE_MAX;  // the first row that another has locked
-  uint32_t looks_ = 0;
-  bool has_changed_ = false;  // a key, during this look
-  bool has_committed_ = false;
-  bool has_noticed_ = false;
-  Duration usual_store_{};
-  std::unique_ptr<ErrorReply> staging_error_;
-  size_t large_keys_ = 0;  // as the context counts them
-  size_t read_bytes_ = 0;
-  size_t needed_bytes_ = 0;  // of these
-  Duration more_time_{};     // for many keys, or large ones
-  Instant resolving_until_{};
+ private:
+  Task<> pause_and_go();
+  void configure_run();
+  // Returns false if the commands have left, since the run must begin again in another batch.
+  Task<bool> complete_run(std::span<const Command> due, PageSet pages);
+  bool judge_run();
+  void on_lacking_time();
+  bool is_storing_change_of(const Command& command) const;
+  void on_timer();
+  Instant last_begin_of(const Command& command) const;
 
   std::unique_ptr<Execution> execution_;
   Task<> task_;
 };
-
-inline ErrorReply passed_pipeline_error() {
-  return {ErrorReply::kTimeout, "other commands have passed its pipeline on this key"};
-}
-inline ErrorReply undecided_error() {
-  return {ErrorReply::kTimeout,
-          "outcome unknown: the transaction's decision has too few replicas that answer; see torc "
-          "status"};
-}
-inline ErrorReply unresolved_error() {
-  return {ErrorReply::kTimeout,
-          "the transaction has happened, but too few replicas are known to store it"};
-}
 
 }  // namespace torc::node

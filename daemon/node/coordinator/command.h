@@ -61,7 +61,8 @@ struct Command {
   Sharing sharing = Sharing::kSameKeys;
   bool is_answered = false;  // one that has timed out stays, since a store of it may yet count
   bool has_joined = false;   // its batch, after that has asked
-  // A batch that is first in the key's line waits for this rewrite, so it does not enter the line.
+  // A batch that is first in the key's queue waits for this rewrite, so it does not enter the
+  // queue.
   bool is_write_back = false;
   uint32_t place = 0;  // in its pipeline
   uint32_t row = 0;    // of its key in its batch

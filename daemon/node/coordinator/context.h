@@ -51,10 +51,10 @@ struct CoordinatorContext {
   Scheduler scheduler{};
   // By RoundId. These begin at random, so that a reply from before a restart matches none.
   SlotTable<OpenRow, 20, 63> open_rows{runtime.env.random()};
-  std::vector<Rounds*> riders{};  // see Rounds::ride_along()
-  uint32_t doubts = 0;            // changes when this daemon's disk counts no more, or again
-  size_t transaction_bytes = 0;   // of the records that transactions have read
-  size_t transaction_keys = 0;    // of the large ones
+  std::vector<Rounds*> piggybacked{};  // These wait in Rounds::await_other_store().
+  uint32_t doubts = 0;                 // changes when this daemon's disk counts no more, or again
+  size_t transaction_bytes = 0;        // of the records that transactions have read
+  size_t transaction_keys = 0;         // of the large ones
   std::map<std::string, Decision> decisions{};  // some that are known, by their key
   std::shared_ptr<PageCache> page_cache =
       std::make_shared<PageCache>(runtime.config.page_cache_bytes);

@@ -4,8 +4,16 @@
 #include <cassert>
 #include <ranges>
 #include <set>
+#include <type_traits>
 
 #include "daemon/node/base/util/key_hash.h"
+#include "daemon/node/coordinator/heal.h"
+#include "daemon/node/coordinator/probe.h"
+#include "daemon/node/coordinator/read.h"
+#include "daemon/node/coordinator/read_transaction.h"
+#include "daemon/node/coordinator/weak_write.h"
+#include "daemon/node/coordinator/write.h"
+#include "daemon/node/coordinator/write_transaction.h"
 #include "daemon/node/values/steps.h"
 #include "storage/common/fixed_bytes.h"
 #include "storage/keys/placed_keys.h"
@@ -30,10 +38,29 @@ bool runs_script(const Batch& batch) {
                              [](const Command& command) { return has_script(*command.steps()); });
 }
 
-// Transactions have lines of their own, and so do writes that wait for more than a majority:
+// Transactions have queues of their own, and so do writes that wait for more than a majority:
 // neither is to hold up the others. Never 0.
-uint64_t line_of(std::string_view key, bool is_transaction, bool is_strict) {
+uint64_t queue_of(std::string_view key, bool is_transaction, bool is_strict) {
   return KeyHash()(key) >> 2 | uint64_t{is_transaction ? 1u : is_strict ? 2u : 3u} << 62;
+}
+
+std::unique_ptr<Batch> make_batch(Coordinator& coordinator, std::vector<Command> commands,
+                                  Mode mode, Attempts attempts) {
+  const auto make = [&]<typename Kind>(std::type_identity<Kind>) -> std::unique_ptr<Batch> {
+    return std::make_unique<Kind>(coordinator, std::move(commands), std::move(attempts));
+  };
+  using std::type_identity;
+  const Command& first = commands.front();
+  if (mode == Mode::kWeak) return make(type_identity<WeakWrite>());
+  if (mode == Mode::kRead) {
+    if (first.transaction() != nullptr) return make(type_identity<ReadTransaction>());
+    if (first.as<HealRequest>() != nullptr) return make(type_identity<Heal>());
+    return make(type_identity<Read>());
+  }
+  if (first.transaction() != nullptr) return make(type_identity<WriteTransaction>());
+  if (first.as<HealRequest>() != nullptr) return make(type_identity<HealingWrite>());
+  if (first.as<ProbeRequest>() != nullptr) return make(type_identity<Probe>());
+  return make(type_identity<Write>());
 }
 
 }  // namespace
@@ -131,8 +158,8 @@ bool Coordinator::admit(Command& command) {
     size_t bytes = 0;
     for (const pb::Step& step : request->command.steps()) bytes += step.value().size();
     const size_t keys = request->keys.size();
-    command.deadline +=
-        4 * carrying_time(bytes) + Batch::kTimePerKey * (keys >= Rounds::kOpenMax ? keys : 0);
+    command.deadline += 4 * carrying_time(bytes) +
+                        TransactionBatch::kTimePerKey * (keys >= Rounds::kOpenMax ? keys : 0);
     const bool is_small = keys <= kSharedKeysMax && bytes <= kSmallBytesMax;
     command.sharing = is_small && command.level() == Level() ? Sharing::kAny : Sharing::kNone;
   }
@@ -186,30 +213,29 @@ void Coordinator::on_answered(Command& command) {
   commands_ -= command.as<HealRequest>() == nullptr ? 1 : 0;
 }
 
-// ---- Lines
+// ---- Queues
 
-void Coordinator::enter(std::vector<Command> commands, Mode mode, Batch::Past past,
+void Coordinator::enter(std::vector<Command> commands, Mode mode, Attempts attempts,
                         const Batch* ahead) {
-  Batch& batch = batches_.emplace_back(*this, std::move(commands), mode, std::move(past));
-  batch.self = std::prev(batches_.end());
-  heals_ += batch.is_heal() ? 1 : 0;
-  for (uint32_t i = 0; i < batch.commands.size(); ++i)
-    batch.commands[i].row = mode == Mode::kRead ? i : 0;
-  // The first in the line may wait for a look.
-  if (mode == Mode::kWrite && !batch.is_heal() && batch.probe() == nullptr &&
-      !batch.commands.front().is_write_back) {
-    enter_lines(batch, ahead);
+  Batch& batch =
+      *batches_.emplace_back(make_batch(*this, std::move(commands), mode, std::move(attempts)));
+  batch.index = batches_.size() - 1;
+  heals_ += batch.heal() != nullptr ? 1 : 0;
+  if (batch.waits_in_queues()) enter_queues(batch, ahead);
+  if (batch.behind == 0) {
+    make_ready(batch);
+  } else {
+    batch.wait();
   }
-  batch.behind == 0 ? make_ready(batch) : batch.wait();
 }
 
-void Coordinator::enter_lines(Batch& batch, const Batch* ahead) {
+void Coordinator::enter_queues(Batch& batch, const Batch* ahead) {
   std::vector<Command>& commands = batch.commands;
-  batch.lines.reserve(commands.size());
+  batch.queues.reserve(commands.size());
   if (batch.is_transaction()) {
     for (const Command& command : commands) {
       for (const auto& key : command.transaction()->keys)
-        stand_in_line(batch, line_of(key.name, true, false), ahead);
+        stand_in_queue(batch, queue_of(key.name, true, false), ahead);
     }
     return;
   }
@@ -220,23 +246,23 @@ void Coordinator::enter_lines(Batch& batch, const Batch* ahead) {
   for (uint32_t i = 0; i < commands.size(); ++i) {
     Command& command = commands[i];
     if (!is_strict && level != Level()) command.set_level({});
-    const uint64_t name = line_of(command.key(), false, is_strict);
+    const uint64_t name = queue_of(command.key(), false, is_strict);
     // A pipeline waits for no key but its first, and then for that alone.
-    const auto line = i == 0 ? lines_.end() : lines_.find(name);
-    if (i == 0 || (line == lines_.end() && batch.behind == 0)) {
+    const auto queue = i == 0 ? queues_.end() : queues_.find(name);
+    if (i == 0 || (queue == queues_.end() && batch.behind == 0)) {
       command.row = static_cast<uint32_t>(firsts.size());
       firsts.push_back(i);
-      stand_in_line(batch, name, ahead);
+      stand_in_queue(batch, name, ahead);
       continue;
     }
-    command.row = line != lines_.end() && line->second.first == &batch ? line->second.row : 0;
+    command.row = queue != queues_.end() && queue->second.first == &batch ? queue->second.row : 0;
     if (commands[firsts[command.row]].key() != command.key()) return batch.cut(i);
   }
 }
 
-void Coordinator::stand_in_line(Batch& batch, uint64_t name, const Batch* ahead) {
-  const auto row = static_cast<uint32_t>(batch.lines.size());
-  const auto [at, is_new] = lines_.try_emplace(name, &batch, row);
+void Coordinator::stand_in_queue(Batch& batch, uint64_t name, const Batch* ahead) {
+  const auto row = static_cast<uint32_t>(batch.queues.size());
+  const auto [at, is_new] = queues_.try_emplace(name, &batch, row);
   if (!is_new) {
     std::list<Batch*>& waiting = at->second.waiting;
     const bool is_next = at->second.first == ahead;
@@ -247,34 +273,34 @@ void Coordinator::stand_in_line(Batch& batch, uint64_t name, const Batch* ahead)
     waiting.insert(is_next ? waiting.begin() : waiting.end(), &batch);
     ++batch.behind;
   }
-  batch.lines.push_back(name);
+  batch.queues.push_back(name);
 }
 
-void Coordinator::leave_line(Batch& batch, size_t index) {
-  const auto at = lines_.find(std::exchange(batch.lines[index], 0));
-  if (at == lines_.end()) return;
-  Line& line = at->second;
-  if (line.first != &batch) {
-    line.waiting.erase(std::ranges::find(line.waiting, &batch));
-  } else if (line.waiting.empty()) {
-    lines_.erase(at);
+void Coordinator::leave_queue(Batch& batch, size_t index) {
+  const auto at = queues_.find(std::exchange(batch.queues[index], 0));
+  if (at == queues_.end()) return;
+  Queue& queue = at->second;
+  if (queue.first != &batch) {
+    queue.waiting.erase(std::ranges::find(queue.waiting, &batch));
+  } else if (queue.waiting.empty()) {
+    queues_.erase(at);
   } else {
     // Else they would have no time left for their own turn.
     if (const Instant until = batch.runs_long_until(); until > runtime_.now.at) {
-      for (Batch* const waiting : line.waiting) {
+      for (Batch* const waiting : queue.waiting) {
         for (Command& command : waiting->commands)
           command.deadline = std::max(command.deadline, until);
       }
     }
-    line.first = line.waiting.front();
-    line.waiting.pop_front();
-    if (--line.first->behind == 0) make_ready(*line.first);
+    queue.first = queue.waiting.front();
+    queue.waiting.pop_front();
+    if (--queue.first->behind == 0) make_ready(*queue.first);
   }
 }
 
-void Coordinator::leave_lines(Batch& batch, size_t from) {
-  for (; batch.lines.size() > from; batch.lines.pop_back()) {
-    if (batch.lines.back() != 0) leave_line(batch, batch.lines.size() - 1);
+void Coordinator::leave_queues(Batch& batch, size_t from) {
+  for (; batch.queues.size() > from; batch.queues.pop_back()) {
+    if (batch.queues.back() != 0) leave_queue(batch, batch.queues.size() - 1);
   }
 }
 
@@ -287,8 +313,8 @@ Instant Coordinator::runs_long_before(const Batch& batch) const {
     // Then it is held back, by large transactions.
     if (waiting.behind == 0 && context_.transaction_keys != 0)
       return runtime_.now.at + request_timeout(*context_.cluster.view);
-    for (const uint64_t name : waiting.lines) {
-      const Batch* const first = name != 0 ? lines_.at(name).first : &batch;
+    for (const uint64_t name : waiting.queues) {
+      const Batch* const first = name != 0 ? queues_.at(name).first : &batch;
       if (first == &batch) continue;
       until = std::max(until, first->runs_long_until());
       if (!first->has_begun() && seen.insert(first->commands.front().id).second)
@@ -299,10 +325,10 @@ Instant Coordinator::runs_long_before(const Batch& batch) const {
 }
 
 void Coordinator::gather(Batch& batch) {
-  if (batch.past.is_bound() || (!batch.is_transaction() && batch.lines.size() != 1)) return;
-  // NOLINTNEXTLINE(modernize-loop-convert): those that it takes bring more lines.
-  for (size_t i = 0; i < batch.lines.size(); ++i) {
-    const std::list<Batch*>& waiting = lines_.at(batch.lines[i]).waiting;
+  if (batch.attempts.is_bound() || (!batch.is_transaction() && batch.queues.size() != 1)) return;
+  // NOLINTNEXTLINE(modernize-loop-convert): those that it takes bring more queues.
+  for (size_t i = 0; i < batch.queues.size(); ++i) {
+    const std::list<Batch*>& waiting = queues_.at(batch.queues[i]).waiting;
     while (!waiting.empty() && take_over(batch, *waiting.front())) {
     }
   }
@@ -314,29 +340,29 @@ bool Coordinator::take_over(Batch& batch, Batch& other) {
   const Command& next = other.commands.front();
   const size_t size = batch.commands.size() + other.commands.size();
   const Sharing sharing = std::min(first.sharing, next.sharing);
-  if (sharing == Sharing::kNone || other.past.is_bound() || first.level() != next.level())
+  if (sharing == Sharing::kNone || other.attempts.is_bound() || first.level() != next.level())
     return false;
   if (batch.is_transaction()) {
-    const size_t keys = batch.lines.size() + other.lines.size() - other.behind;
+    const size_t keys = batch.queues.size() + other.queues.size() - other.behind;
     const auto is_next_in = [&](uint64_t name) {
-      const Line& line = lines_.at(name);
-      return line.first == &other || (line.first == &batch && line.waiting.front() == &other);
+      const Queue& queue = queues_.at(name);
+      return queue.first == &other || (queue.first == &batch && queue.waiting.front() == &other);
     };
     const bool is_stranger = batch.has_strangers || other.behind == 0;
-    const bool has_same_keys = keys == batch.lines.size() && keys == other.lines.size();
+    const bool has_same_keys = keys == batch.queues.size() && keys == other.queues.size();
     // A slow script is to hold up only its own keys.
     if (size > kTransactionsMax || keys > (is_stranger ? kSharedKeysMax : kRelatedKeysMax) ||
         (sharing == Sharing::kSameKeys && !has_same_keys) ||
-        !std::ranges::all_of(other.lines, is_next_in) ||
+        !std::ranges::all_of(other.queues, is_next_in) ||
         (is_stranger && (runs_script(other) || runs_script(batch)))) {
       return false;
     }
     batch.has_strangers = is_stranger;
-    for (uint64_t& name : other.lines) {
-      Line& line = lines_.at(name);
-      if (line.first != &other) continue;
-      line.first = &batch;
-      batch.lines.push_back(std::exchange(name, 0));
+    for (uint64_t& name : other.queues) {
+      Queue& queue = queues_.at(name);
+      if (queue.first != &other) continue;
+      queue.first = &batch;
+      batch.queues.push_back(std::exchange(name, 0));
     }
   } else if (size > kCommandsMax || first.key() != next.key()) {
     return false;
@@ -375,14 +401,14 @@ void Coordinator::on_deadline(uint64_t /*cookie*/) {
       // Small ones share a decision.
       for (Batch* const other :
            std::span(ready).subspan(i + 1) | std::views::take(kSharedKeysMax)) {
-        if (!batch.lines.empty() && other->is_transaction() && !other->lines.empty() &&
+        if (!batch.queues.empty() && other->is_transaction() && !other->queues.empty() &&
             !other->has_begun()) {
           take_over(batch, *other);
         }
       }
       for (const Command& command : batch.commands)
         batch.counted_keys += command.transaction()->keys.size();
-      if (!batch.lines.empty()) batch.counted_keys = batch.lines.size();
+      if (!batch.queues.empty()) batch.counted_keys = batch.queues.size();
       transaction_keys_ += batch.counted_keys = std::min(batch.counted_keys, Rounds::kOpenMax);
     }
     batch.start();
@@ -390,7 +416,7 @@ void Coordinator::on_deadline(uint64_t /*cookie*/) {
 }
 
 void Coordinator::on_ended(Batch& batch) {
-  assert(batch.commands.empty() && batch.lines.empty());
+  assert(batch.commands.empty() && batch.queues.empty());
   ended_.push_back(&batch);
   if (batch.counted_keys == 0) return;
   transaction_keys_ -= batch.counted_keys;
@@ -409,8 +435,10 @@ bool Coordinator::follow_up() {
   for (auto* const list : {&ready_, &held_back_})
     std::erase_if(*list, std::mem_fn(&Batch::has_begun));
   for (Batch* const batch : ended_) {
-    heals_ -= batch->is_heal() ? 1 : 0;
-    batches_.erase(batch->self);
+    heals_ -= batch->heal() != nullptr ? 1 : 0;
+    batches_.back()->index = batch->index;
+    std::swap(batches_[batch->index], batches_.back());
+    batches_.pop_back();
   }
   ended_.clear();
   return true;

@@ -1,5 +1,5 @@
 // Coordinator: forms the commands of this daemon's clients into batches, and gives these their
-// turn. The writes of a key wait in one line, and so do its transactions; those that wait together
+// turn. The writes of a key wait in one queue, and so do its transactions; those that wait together
 // run together. Driven by its Node, which sets the view before the first command and limits their
 // number.
 #pragma once
@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <functional>
 #include <list>
+#include <memory>
 #include <vector>
 
 #include "daemon/node/base/shared/topology_hooks.h"
@@ -52,14 +53,14 @@ class Coordinator final : public Part {
   // ---- For its batches
 
   CoordinatorContext& context() { return context_; }
-  // A new one. In the lines of `ahead` it stands right behind that.
-  void enter(std::vector<Command> commands, Batch::Mode mode, Batch::Past past = {},
+  // A new one. In the queues of `ahead` it stands right behind that.
+  void enter(std::vector<Command> commands, Batch::Mode mode, Attempts attempts = {},
              const Batch* ahead = nullptr);
   // Moves to it the commands of those that wait for nothing else.
   void gather(Batch& batch);
-  void leave_line(Batch& batch, size_t index);
-  void leave_lines(Batch& batch, size_t from);
-  // As Batch::runs_long_until(), of the first ones in its lines.
+  void leave_queue(Batch& batch, size_t index);
+  void leave_queues(Batch& batch, size_t from);
+  // As Batch::runs_long_until(), of the first ones in its queues.
   Instant runs_long_before(const Batch& batch) const;
   void on_answered(Command& command);
   void on_ended(Batch& batch);
@@ -67,7 +68,7 @@ class Coordinator final : public Part {
   bool is_crowded() const;
 
  private:
-  struct Line {
+  struct Queue {
     Batch* first;
     uint32_t row = 0;  // of the key in that
     std::list<Batch*> waiting{};
@@ -80,8 +81,8 @@ class Coordinator final : public Part {
   std::optional<ErrorReply> refusal_of(const Command& command) const;
   // How many of the first can be one batch, or batches side by side.
   size_t count_alike(std::span<const Command> commands) const;
-  void enter_lines(Batch& batch, const Batch* ahead);
-  void stand_in_line(Batch& batch, uint64_t name, const Batch* ahead);
+  void enter_queues(Batch& batch, const Batch* ahead);
+  void stand_in_queue(Batch& batch, uint64_t name, const Batch* ahead);
   bool take_over(Batch& batch, Batch& other);
   void make_ready(Batch& batch);
   void start_soon();
@@ -99,9 +100,9 @@ class Coordinator final : public Part {
   TopologyHooks& hooks_;
   CoordinatorContext context_;
   Recovery recovery_{context_};
-  std::list<Batch> batches_;
-  absl::flat_hash_map<uint64_t, Line, std::identity> lines_;  // by a hash of the key
-  std::vector<Batch*> ready_;      // first in all their lines, and not begun
+  std::vector<std::unique_ptr<Batch>> batches_;
+  absl::flat_hash_map<uint64_t, Queue, std::identity> queues_;  // by a hash of the key
+  std::vector<Batch*> ready_;      // first in all their queues, and not begun
   std::vector<Batch*> held_back_;  // of these: too many keys are being read
   std::vector<Batch*> ended_;
   size_t commands_ = 0;

@@ -409,7 +409,7 @@ Task<> Execution::store(Pages pages, bool caches, bool may_use_reserve) {
     if (page.bytes != nullptr) record.value = *page.bytes;
     if (page.bytes != nullptr && caches) context_.page_cache->add(page.id, page.bytes);
     note_progress(record.value.size());
-    rounds.store(row, {.verb = Verb::kWeak}, storage::encode(record));
+    rounds.store(row, {.alive_until = 0, .verb = Verb::kWeak}, storage::encode(record));
     if (!context_.runtime.keeps(Rule::kPagesFirst)) rounds.close(row);
   };
   co_await rounds.each(begin, [&](Row& row, News news) {

@@ -16,7 +16,7 @@ Rounds::~Rounds() {
     if (rows[i].is_open()) context_.open_rows.erase(rows[i].id);
   }
   runtime_.deadlines.cancel(timer_);
-  if (is_rider_) std::erase(context_.riders, this);
+  if (awaits_other_store_) std::erase(context_.piggybacked, this);
 }
 
 // ---- From round to round
@@ -135,7 +135,7 @@ void Rounds::truncate(size_t size) {
 void Rounds::unlock(const Row& row, Verb verb) {
   for_each_of(row.locked & ~row.round.refused, [&](uint32_t owner) {
     context_.links.send(row.round.link(owner), row.round.epoch(),
-                        {.time = row.ballot.hlc, .verb = verb}, row.key);
+                        {.ballot = row.ballot.hlc, .verb = verb}, row.key);
   });
 }
 
@@ -148,7 +148,7 @@ void Rounds::renew() {
       Link& link = row.round.link(owner);
       if (!sent.emplace(row.ballot.hlc, link.number).second) return;
       context_.links.send(link, row.round.epoch(),
-                          {.time = row.ballot.hlc,
+                          {.ballot = row.ballot.hlc,
                            .lease_ms = lease_ms_of(terms.lease),
                            .verb = Verb::kRenew,
                            .holds = terms.runs_long},
@@ -313,20 +313,20 @@ Task<> Rounds::pause(Duration duration) {
   while (now() < paused_until_) co_await signal_;
 }
 
-Task<> Rounds::ride_along(Duration longest) {
-  is_rider_ = true;
-  context_.riders.push_back(this);
+Task<> Rounds::await_other_store(Duration longest) {
+  awaits_other_store_ = true;
+  context_.piggybacked.push_back(this);
   co_await pause(longest);
-  if (std::exchange(is_rider_, false)) std::erase(context_.riders, this);
+  if (std::exchange(awaits_other_store_, false)) std::erase(context_.piggybacked, this);
 }
 
-void Rounds::call_riders() {
-  for (Rounds* const rider : context_.riders) {
-    rider->is_rider_ = false;
-    rider->paused_until_ = {};
-    rider->signal_.raise();
+void Rounds::send_piggybacked() {
+  for (Rounds* const waiting : context_.piggybacked) {
+    waiting->awaits_other_store_ = false;
+    waiting->paused_until_ = {};
+    waiting->signal_.raise();
   }
-  context_.riders.clear();
+  context_.piggybacked.clear();
 }
 
 // Only ever earlier, so most batches set the timer once.

@@ -154,10 +154,17 @@ class Rounds final : public Part {
       if (next >= rows.size() || !has_room()) co_await signal_;
     }
   }
+  // Like each(), for the rows that are open already.
+  template <typename Judge>
+  Task<> await_open(Judge judge) {
+    return each([](Row&) {}, judge, rows.size());
+  }
   Task<> pause(Duration duration);
-  // Pauses until another calls the riders, so that their stores share a message and a sync.
-  Task<> ride_along(Duration longest);
-  void call_riders();
+  // Pauses until another batch stores, so that this batch's next store piggybacks on its message
+  // and its sync.
+  Task<> await_other_store(Duration longest);
+  // Wakes the batches that wait for another store. A batch calls this just before it stores.
+  void send_piggybacked();
 
   // ---- These open a row
 
@@ -249,6 +256,8 @@ class Rounds final : public Part {
   void renew();
   void take_record(Row& row, uint32_t owner, const ReplyHead& head, std::string_view record,
                    const pb::BatchReply& reply);
+  bool is_value_coming(const Row& row, const Copy& copy) const;
+  bool is_small_value_lost(const Row& row, ReplicaSet sources) const;
   void fetch_from(Row& row, uint32_t owner);
 
   void touch(Row& row, News news = News::kNone);
@@ -280,7 +289,7 @@ class Rounds final : public Part {
   size_t looked_at_ = 0;  // of these
   Instant renew_at_ = kNever;
   Instant paused_until_{};
-  bool is_rider_ = false;
+  bool awaits_other_store_ = false;
   Instant timer_at_ = kNever;
   Deadlines::Handle timer_ = 0;
 };

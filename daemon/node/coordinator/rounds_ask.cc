@@ -95,7 +95,9 @@ ReplicaSet Rounds::first_to_ask(const Row& row) const {
 void Rounds::send_ask(Row& row, ReplicaSet owners) {
   constexpr Duration kFirstLeaseMax = std::chrono::milliseconds(100);
   Round& round = row.round;
-  RequestHead head{.round = row.id, .holds = terms.heal == nullptr && row.quorum.are_majorities()};
+  RequestHead head{.round = row.id,
+                   .steady_since = 0,
+                   .holds = terms.heal == nullptr && row.quorum.are_majorities()};
   if (terms.ballot != Terms::Ballot::kNone) {
     Duration lease = terms.lease;
     if (const uint32_t tries = terms.tries + row.tries; lease == Duration()) {
@@ -106,7 +108,7 @@ void Rounds::send_ask(Row& row, ReplicaSet owners) {
       lease = std::min(lease * (1 << std::min(tries / 2, 6u)), kLeaseMax);
     }
     head = {.round = row.id,
-            .time = row.ballot.hlc,
+            .ballot = row.ballot.hlc,
             .lease_ms = lease_ms_of(lease),
             .verb = Verb::kAsk,
             .remark = row.may_retry ? Remark::kMayRetry : Remark::kNone,
@@ -120,7 +122,7 @@ void Rounds::send_ask(Row& row, ReplicaSet owners) {
     Link& link = round.link(owner);
     // Never 0, which would ask for no check.
     if (!terms.writes.empty())
-      head.time =
+      head.steady_since =
           std::max<uint64_t>(link.number < terms.writes.size() ? terms.writes[link.number] : 0, 1);
     const bool is_whole = (row.fetch.whole >> owner & 1) != 0;
     head.wanted = is_whole ? Wanted::kWhole : std::min(row.wanted, Wanted::kHead);
@@ -202,40 +204,52 @@ bool Rounds::awaits_room(Row& row, size_t record_bytes) {
 
 void Rounds::fetch(Row& row, const Copy& copy) {
   const Round& round = row.round;
-  const Row::Fetch& fetch = row.fetch;
-  // This daemon's own reads do not get lost; to read elsewhere, too, would make all of them slower.
-  const bool is_large = runtime_.is_large(copy.bytes);
-  const ReplicaSet sending = fetch.awaited & round.reachable();
-  Instant moved = std::max(fetch.since, moving(row, sending).second);
-  // It may be busy with the records before this one.
-  for_each_of(sending, [&](uint32_t owner) {
-    const Address address = context_.cluster.address_of(round.link(owner).member);
-    moved = std::max(moved, runtime_.parcels.moved_at(address));
-  });
-  const bool is_coming =
-      is_large ? now() < moved + kLeaseMax + carrying_time(copy.bytes) / 4 : !row.is_late;
-  if ((sending != 0 && is_coming) || !has_room_for(row, copy.bytes)) return;
+  if (is_value_coming(row, copy) || !has_room_for(row, copy.bytes)) return;
   const ReplicaSet sources = copy.sources & round.reachable();
-  if ((sources & ~fetch.asked) != 0) return fetch_from(row, round.best_of(sources & ~fetch.asked));
-  // All are sending it. To ask for more would make a slow link slower.
-  if (!is_large && sources != 0 && (sources & ~sending) == 0) {
-    // A slow link brings other answers meanwhile. If none comes, or few are due, it has been lost.
-    constexpr size_t kFewRows = 8;
-    Instant heard = fetch.since;
-    for_each_of(sources, [&](uint32_t one) { heard = std::max(heard, round.link(one).heard_at); });
-    if (now() - heard >= 8 * kResendAfter ||
-        (context_.open_rows.size() <= kFewRows && now() - fetch.since >= 4 * kResendAfter)) {
-      fetch_from(row, round.best_of(sources));
-    }
+  if (const ReplicaSet unasked = sources & ~row.fetch.asked)
+    return fetch_from(row, round.best_of(unasked));
+
+  const bool is_large = runtime_.is_large(copy.bytes);
+  const ReplicaSet sending = row.fetch.awaited & sources;
+  if (!is_large && sources != 0 && sending == sources) {
+    // All sources are sending the value, and to ask again would make a slow link slower.
+    if (is_small_value_lost(row, sources)) fetch_from(row, round.best_of(sources));
     return;
   }
   const Duration patience = is_large ? 4 * kLeaseMax : kResendAfter;
-  if ((sending & sources) != 0 &&
-      (now() - fetch.since < patience || (is_large && now() < extended_until_))) {
+  if (sending != 0 && (now() - row.fetch.since < patience || (is_large && now() < extended_until_)))
     return;
+  // The owners hold another record by now. A read goes on under a lock, where it stands still.
+  if (terms.ballot == Terms::Ballot::kNone) {
+    touch(row, News::kBusy);
+  } else {
+    retry(row);
   }
-  // They hold another one by now. Under a lock it stands still.
-  terms.ballot == Terms::Ballot::kNone ? touch(row, News::kBusy) : retry(row);
+}
+
+// Returns true if an owner was asked for the value, and is not late with it.
+bool Rounds::is_value_coming(const Row& row, const Copy& copy) const {
+  const ReplicaSet sending = row.fetch.awaited & row.round.reachable();
+  if (sending == 0) return false;
+  if (!runtime_.is_large(copy.bytes)) return !row.is_late;
+  Instant moved = std::max(row.fetch.since, moving(row, sending).second);
+  // The link may still be busy with the large records before this one.
+  for_each_of(sending, [&](uint32_t owner) {
+    const Address address = context_.cluster.address_of(row.round.link(owner).member);
+    moved = std::max(moved, runtime_.parcels.moved_at(address));
+  });
+  return now() < moved + kLeaseMax + carrying_time(copy.bytes) / 4;
+}
+
+// A link that is only slow brings other answers meanwhile. So the value counts as lost if no answer
+// comes at all, or if few others are due.
+bool Rounds::is_small_value_lost(const Row& row, ReplicaSet sources) const {
+  constexpr size_t kFewRows = 8;
+  Instant heard = row.fetch.since;
+  for_each_of(sources,
+              [&](uint32_t owner) { heard = std::max(heard, row.round.link(owner).heard_at); });
+  return now() - heard >= 8 * kResendAfter ||
+         (context_.open_rows.size() <= kFewRows && now() - row.fetch.since >= 4 * kResendAfter);
 }
 
 void Rounds::fetch_from(Row& row, uint32_t owner) {

@@ -159,9 +159,10 @@ void Reader::answer(const Question& head, std::string_view record, size_t bytes,
   }
   if (head.wanted == Wanted::kIfTyped)
     return answers.add(head.round, is_typed ? ReplyHead::kMustRead : ReplyHead::kOk);
-  const bool is_unsteady = head.verb == Verb::kRead
-                               ? head.time != 0 && !promises_.is_steady(head.key, head.time)
-                               : head.meets_hold;
+  const bool is_unsteady =
+      head.verb == Verb::kRead
+          ? head.steady_since != 0 && !promises_.is_steady(head.key, head.steady_since)
+          : head.meets_hold;
   answers.add({.round = head.round,
                .record_bytes = static_cast<uint32_t>(bytes),
                .is_unsteady = static_cast<uint8_t>(is_unsteady),

@@ -77,7 +77,7 @@ void Replica::parse(NodeId from, std::string_view entries) {
       return runtime_.note_unknown(from, "an entry of a batch");
     }
     entry.id = id_of(entry.key);
-    if (head.verb != Verb::kRead || head.time != 0) promises_.prefetch(entry.id);
+    if (head.verb != Verb::kRead || head.steady_since != 0) promises_.prefetch(entry.id);
     entries_.push_back(entry);
   }
 }
@@ -90,7 +90,7 @@ void Replica::serve(const Asker& asker, std::string_view entries, uint64_t cooki
   reader_.expect(entries_.size());
   for (const Entry& entry : entries_) {
     const RequestHead& head = entry.head;
-    const storage::Version ballot{head.time, asker.id};
+    const storage::Version ballot{head.ballot, asker.id};
     if (carries_record(head.verb)) {
       store(entry, stores, merges, answers);
     } else if (head.verb == Verb::kRenew) {
@@ -98,9 +98,9 @@ void Replica::serve(const Asker& asker, std::string_view entries, uint64_t cooki
                       head.holds != 0);
     } else if (head.verb == Verb::kIsReplaced) {
       answers.add(head.round,
-                  notices_.newest(entry.id) > head.time ? ReplyHead::kOk : ReplyHead::kRefused);
+                  notices_.newest(entry.id) > head.ballot ? ReplyHead::kOk : ReplyHead::kRefused);
     } else if (head.verb != Verb::kRead && head.verb != Verb::kAsk) {
-      if (head.verb == Verb::kNotice) notices_.add(entry.id, head.time);
+      if (head.verb == Verb::kNotice) notices_.add(entry.id, head.ballot);
       if (head.verb == Verb::kCheck) {
         const ReplyHead::Status status = check(asker, entry);
         answers.add(head.round, status);
@@ -147,9 +147,9 @@ void Replica::ask(const Asker& asker, const Entry& entry, uint32_t partition, An
   const RequestHead& head = entry.head;
   const Instant now = runtime_.now.at;
   if (!is_sweep_due_) sweep_later();
-  if (head.time <= fence_.refused()) return answers.add(head.round, ReplyHead::kRefused);
+  if (head.ballot <= fence_.refused()) return answers.add(head.round, ReplyHead::kRefused);
   // After a restart the floor is the ceiling.
-  if (!clock_.covers(head.time)) {
+  if (!clock_.covers(head.ballot)) {
     waiting_bytes_ += sizeof(Waiter) + entry.key.size();
     return above_ceiling_.push_back({asker, head, std::string(entry.key), now});
   }
@@ -158,7 +158,7 @@ void Replica::ask(const Asker& asker, const Entry& entry, uint32_t partition, An
   if (std::ranges::find(released_, key) != released_.end()) return wait(key, asker, entry, kNever);
   const bool is_blind = head.wanted == storage::Wanted::kIfTyped;
   const Promises::Answer answer = promises_.ask(
-      key, {head.time, asker.id}, head.remark == Remark::kMayRetry, now,
+      key, {head.ballot, asker.id}, head.remark == Remark::kMayRetry, now,
       now + std::chrono::milliseconds(head.lease_ms), head.holds != 0, head.gives_way != 0);
   if (answer.verdict == Promises::Answer::kWaits) {
     if (promises_.is_locked_for_long(key)) answers.add(head.round, ReplyHead::kWaits);
@@ -176,7 +176,7 @@ ReplyHead::Status Replica::check(const Asker& asker, const Entry& entry) const {
   const uint32_t partition = cluster_.view->partition_of(entry.key);
   if (!ownership_.takes(asker.epoch, partition, flush_for(entry)) || disk_.is_doubtful)
     return ReplyHead::kLater;
-  return promises_.judge_store(entry.id, entry.head.time) == Promises::Passage::kFree ||
+  return promises_.judge_store(entry.id, entry.head.ballot) == Promises::Passage::kFree ||
                  !runtime_.keeps(Rule::kCheckUnchanged)
              ? ReplyHead::kOk
              : ReplyHead::kRefused;
@@ -192,9 +192,9 @@ bool Replica::keeps_hold(Promises::KeyId key, const storage::Version& ballot,
 void Replica::wait(Promises::KeyId key, const Asker& asker, const Entry& entry, Instant until) {
   Line& line = lines_[key];
   const auto ballot_of = [](const Waiter& waiter) {
-    return storage::Version{waiter.head.time, waiter.asker.id};
+    return storage::Version{waiter.head.ballot, waiter.asker.id};
   };
-  const storage::Version ballot{entry.head.time, asker.id};
+  const storage::Version ballot{entry.head.ballot, asker.id};
   const auto at = std::ranges::lower_bound(line.waiters, ballot, {}, ballot_of);
   const bool is_read = entry.head.verb == Verb::kRead;
   if (!is_read && at != line.waiters.end() && ballot_of(*at) == ballot) {
@@ -217,7 +217,7 @@ void Replica::release(Promises::KeyId key, const storage::Version& ballot) {
   const auto line = lines_.find(key);
   if (line == lines_.end()) return;
   std::erase_if(line->second.waiters, [&](const Waiter& waiter) {
-    const bool is_meant = waiter.head.time == ballot.hlc && waiter.asker.id == ballot.node;
+    const bool is_meant = waiter.head.ballot == ballot.hlc && waiter.asker.id == ballot.node;
     if (is_meant) waiting_bytes_ -= sizeof(Waiter) + waiter.key.size();
     return is_meant;
   });
@@ -322,7 +322,7 @@ void Replica::store(const Entry& entry, Stores& stores, storage::MergeRecords& m
        .origin = is_weak  ? storage::Origin::kWeak
                  : is_old ? storage::Origin::kRepair
                           : storage::Origin::kClient,
-       .must_be_held = is_repair && may_be_purged(store.partition, head.time, *record),
+       .must_be_held = is_repair && may_be_purged(store.partition, head.closed, *record),
        .returns_above = is_old ? KeyLog::of(*record).made : UINT64_MAX});
 }
 
@@ -351,7 +351,7 @@ ReplyHead::Status Replica::check_store(const Entry& entry, const RecordView& rec
   const uint64_t held_by = promises_.holder(store.key, runtime_.now.at).hlc;
   if (held_by != 0 && held_by < record.version.hlc) return ReplyHead::kLater;
   // No read has found the value expired under a hold, since reads wait for that.
-  if (entry.head.time != 0 && entry.head.time <= expiry_.refused() &&
+  if (entry.head.alive_until != 0 && entry.head.alive_until <= expiry_.refused() &&
       held_by != record.version.hlc && runtime_.keeps(Rule::kRenewInTime)) {
     return ReplyHead::kRefused;
   }

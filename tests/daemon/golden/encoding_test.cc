@@ -46,7 +46,7 @@ TEST_CASE("golden bytes: the entries of a batch and of its reply") {
   std::string request;
   node::append_entry(request,
                      node::RequestHead{.round = 0x0102030405060708,
-                                       .time = 0x1112131415161718,
+                                       .ballot = 0x1112131415161718,
                                        .key_bytes = 3,
                                        .record_bytes = 0x21222324,
                                        .lease_ms = 0x3132,

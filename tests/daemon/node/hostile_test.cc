@@ -79,13 +79,14 @@ PutRequest deletion(std::string key) {
 constexpr Level kAll{.kind = Level::kAll};
 
 std::string read_entry(RoundId round) {
-  return bytes_of({.round = round, .key_bytes = 1, .record_bytes = 100}, "k");
+  return bytes_of({.round = round, .ballot = 0, .key_bytes = 1, .record_bytes = 100}, "k");
 }
 
 std::string store_entry(RoundId round, Verb verb, const std::string& record) {
   const auto bytes = static_cast<uint32_t>(record.size());
-  return bytes_of({.round = round, .key_bytes = 1, .record_bytes = bytes, .verb = verb},
-                  "k" + record);
+  return bytes_of(
+      {.round = round, .ballot = 0, .key_bytes = 1, .record_bytes = bytes, .verb = verb},
+      "k" + record);
 }
 
 // It would win against all that the cluster has written.
@@ -203,12 +204,14 @@ TEST_CASE("hostile: a batch is served up to its first entry that cannot be one")
   for (size_t bytes = 1; bytes < whole.size(); ++bytes) broken.push_back(whole.substr(0, bytes));
   constexpr auto kLongKey = static_cast<uint32_t>(kStoredKeyBytesMax + 1);
   for (const std::string& entry : {
-           bytes_of({.round = 2, .verb = Verb{12}}, ""),
-           bytes_of({.round = 2, .verb = Verb{255}}, ""),
-           bytes_of({.round = 2, .wanted = storage::Wanted{3}}, ""),
-           bytes_of({.round = 2, .key_bytes = UINT32_MAX}, "k"),
-           bytes_of({.round = 2, .record_bytes = UINT32_MAX, .verb = Verb::kStore}, "k"),
-           bytes_of({.round = 2, .key_bytes = kLongKey}, std::string(kLongKey, 'k')),
+           bytes_of({.round = 2, .ballot = 0, .verb = Verb{12}}, ""),
+           bytes_of({.round = 2, .ballot = 0, .verb = Verb{255}}, ""),
+           bytes_of({.round = 2, .ballot = 0, .wanted = storage::Wanted{3}}, ""),
+           bytes_of({.round = 2, .ballot = 0, .key_bytes = UINT32_MAX}, "k"),
+           bytes_of(
+               {.round = 2, .alive_until = 0, .record_bytes = UINT32_MAX, .verb = Verb::kStore},
+               "k"),
+           bytes_of({.round = 2, .ballot = 0, .key_bytes = kLongKey}, std::string(kLongKey, 'k')),
        }) {
     broken.push_back(entry + read_entry(3));
   }
@@ -230,8 +233,8 @@ TEST_CASE("hostile: a batch gets no more than the most entries, and a read no mo
   for (RoundId round = 1; round < 1000; ++round) entries += read_entry(round);
   CHECK(cluster.forge(entries).size() == kBatchEntriesMax);
 
-  const auto answers =
-      cluster.forge(bytes_of({.round = 1, .key_bytes = 1, .record_bytes = UINT32_MAX}, "k"));
+  const auto answers = cluster.forge(
+      bytes_of({.round = 1, .ballot = 0, .key_bytes = 1, .record_bytes = UINT32_MAX}, "k"));
   CHECK(storage::RecordView::parse(answers.at(1).record)->value == "v");
   CHECK(cluster.daemon(1).node->metrics().operation_bytes == 0);
 }
@@ -255,7 +258,7 @@ TEST_CASE("hostile: a record that cannot be one is not stored, and the batch goe
 TEST_CASE("hostile: a ballot from the end of time is not promised") {
   Cluster cluster;
   const RequestHead ask{
-      .round = 1, .time = UINT64_MAX, .key_bytes = 1, .lease_ms = UINT16_MAX, .verb = Verb::kAsk};
+      .round = 1, .ballot = UINT64_MAX, .key_bytes = 1, .lease_ms = UINT16_MAX, .verb = Verb::kAsk};
   CHECK(cluster.forge(bytes_of(ask, "k")).empty());
   CHECK(cluster.writes("v", kAll));
 }

@@ -70,12 +70,19 @@ inline size_t bytes_to_admit(const storage::RecordView& record, size_t encoded_b
 // The key follows, and then the record.
 struct RequestHead {
   RoundId round = 0;
-  // kRead: a count of the owner's writes, after which the key is to be steady; 0: none.
-  // Any other without a record: the ballot (HLC).
-  // kStore, kIntend, kRewrite: it builds on a value that expires then, and is refused if that is
-  // past for ever here; 0: never. kRepair: the record was read from replicas that were all closed
-  // up to here (purge_fence.h).
-  uint64_t time = 0;
+  // The verb says which of these four an entry has.
+  union {
+    // Every verb without a record, except kRead, has the HLC of the ballot.
+    uint64_t ballot = 0;
+    // kRead has a count of the owner's writes. The owner tells whether the key was written after
+    // that count. 0 asks for no such check.
+    uint64_t steady_since;
+    // kStore, kIntend, kRewrite and kWeak build on a value that expires at this time, or never if
+    // it is 0. An owner whose expiry floor has passed that time refuses them.
+    uint64_t alive_until;
+    // The record of kRepair was read from replicas whose purge fences had all reached this HLC.
+    uint64_t closed;
+  };
   uint32_t key_bytes = 0;
   uint32_t record_bytes = 0;  // that follow; of kRead and kAsk: that the answer may have
   uint16_t lease_ms = 0;      // for so long the promise is a lock

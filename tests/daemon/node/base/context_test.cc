@@ -50,7 +50,8 @@ TEST_CASE(
     }
 
     Links links(runtime, bench.context.cluster, bench.context.health);
-    links.send(links.to(id_of(1)), 1, {.round = 1, .verb = Verb::kStore}, {}, value);
+    links.send(links.to(id_of(1)), 1, {.round = 1, .alive_until = 0, .verb = Verb::kStore}, {},
+               value);
     bench.advance({});
     check_sent();
     Answers answers;
