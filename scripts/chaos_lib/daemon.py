@@ -49,7 +49,6 @@ class Daemon:
         self.is_supervised = False  # it is started again at once if it fails, as a service manager does
         self.kills = 0         # by SIGKILL
         self.absences = []     # [from, to] in monotonic ns: when it could not answer
-        self.starts = []       # in monotonic ns
         self._start_flags = []
         self._setup = setup
         self._network = setup.network
@@ -87,7 +86,6 @@ class Daemon:
                  *["--cluster-port", str(ports.client + CLUSTER_PORT_OFFSET)] * (self._setup.policy == "grouped"),
                  *["--crash-at", crash_at] * bool(crash_at), *self._network.flags, *self._setup.flags, *self._start_flags],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment, start_new_session=True)
-        self.starts.append(time.monotonic_ns())
         self._is_present()
 
     def _is_present(self):

@@ -108,8 +108,7 @@ class Run:
         self._continue_until(lambda: self.now() > whole + HEAL_SECONDS or self.cluster.is_compared())
         self.ended = self.now()
         operations = self._end_load()
-        starts = [each for daemon in self.cluster.daemons.values() for each in daemon.starts]
-        violations, self.workload_figures, self.workload_failures, redirects = self.workloads.finish(starts)
+        violations, self.workload_figures, self.workload_failures, redirects = self.workloads.finish()
         self.redirects += redirects
         self.problems += violations
         self.observer.stop()

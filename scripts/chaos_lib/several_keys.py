@@ -65,7 +65,7 @@ class SeveralKeys(Workload):
     def conclude(self, session: Session) -> Iterator[Violation]:
         if (call := insist(partial(self._read_row, session))).outcome != OK:
             yield Violation(TORN, f"the row cannot be read after the last fault: {call.reply}")
-        yield from check(self.history, self.restarts)
+        yield from check(self.history)
 
     def _write_chain(self, session: Session) -> Call:
         chain = self._chain = next(self._numbers)
@@ -90,26 +90,24 @@ class SeveralKeys(Workload):
         return call
 
 
-def check(history: Sequence[Entry], restarts: Sequence[int]) -> Iterator[Violation]:
+def check(history: Sequence[Entry]) -> Iterator[Violation]:
     def writes(kind: str) -> dict[int, Call]:
         return {each.number: each.call for each in history if each.kind == kind}
 
     def reads(kind: str) -> list[Entry]:
         return [each for each in history if each.kind == kind and each.call.outcome == OK]
 
-    yield from _check_chains(writes(CHAINS), reads(CHAIN_READS), restarts)
+    yield from _check_chains(writes(CHAINS), reads(CHAIN_READS))
     yield from _check_row(writes(MSETS), reads(MGETS))
 
 
-def _check_chains(chains: dict[int, Call], reads: Iterable[Entry], restarts: Sequence[int]) -> Iterator[Violation]:
+def _check_chains(chains: dict[int, Call], reads: Iterable[Entry]) -> Iterator[Violation]:
     for _, number, read in reads:
         write = chains.get(number)
         if write is None or write.outcome != OK:
             continue
         found = [each is not None for each in reversed(read.reply)]
-        # The exception in docs/CONSISTENCY.md, "Pipelines and several keys".
-        has_met_restart = any(write.start <= each <= write.end for each in restarts)
-        has_gap = found != sorted(found, reverse=True) and not has_met_restart
+        has_gap = found != sorted(found, reverse=True)
         if has_gap or (write.end < read.start and not all(found)):
             links = [link for link, is_found in enumerate(found) if is_found]
             yield Violation(UNORDERED, f"chain {number}, written {write}, had only the links {links} {read}")

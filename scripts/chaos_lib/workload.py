@@ -149,7 +149,6 @@ class Workload(ABC):
     def __init__(self) -> None:
         self.history: list[Any] = []
         self.digests: dict[str, str] = {}  # by script, as SCRIPT LOAD has answered
-        self.restarts: list[int] = []  # when daemons were started, in the time of a Call; known to `conclude`
         self.stopping = threading.Event()
 
     def evalsha(self, script: str, keys: Sequence[str], *arguments: object) -> Command:

@@ -90,14 +90,13 @@ def _chain_stories() -> Iterator[Story]:
         values = [b"1" if link in links else None for link in reversed(range(several_keys.LINKS))]
         return several_keys.Entry(several_keys.CHAIN_READS, 1, _call(at, values))
 
-    for what, history, restart, is_wrong in [
-        ("happens in order", [chain(), read(1.5), read(2, 0, 1), read(4, *range(several_keys.LINKS))], 0, False),
-        ("has a gap", [chain(), read(2, 0, 2)], 0, True),
-        ("without an answer has a gap", [chain(UNKNOWN), read(4, 0, 2)], 0, False),
-        ("has a gap while a daemon restarts", [chain(), read(2, 0, 2)], 2, False),
-        ("is acknowledged and lacks its end", [chain(), read(4, 0, 1)], 2, True),
+    for what, history, is_wrong in [
+        ("happens in order", [chain(), read(1.5), read(2, 0, 1), read(4, *range(several_keys.LINKS))], False),
+        ("has a gap", [chain(), read(2, 0, 2)], True),
+        ("without an answer has a gap", [chain(UNKNOWN), read(4, 0, 2)], False),
+        ("is acknowledged and lacks its end", [chain(), read(4, 0, 1)], True),
     ]:
-        yield f"a pipeline {what}", several_keys.check(history, [restart * SECOND]), [several_keys.UNORDERED] * is_wrong
+        yield f"a pipeline {what}", several_keys.check(history), [several_keys.UNORDERED] * is_wrong
 
 
 def _row_stories() -> Iterator[Story]:
@@ -115,7 +114,7 @@ def _row_stories() -> Iterator[Story]:
         ("is lost", [mset(1), mget(3, None, None)], True),
         ("is undone", [mset(1), mset(2), mget(3, b"1", b"1")], True),
     ]:
-        yield f"an MSET {what}", several_keys.check(history, []), [several_keys.TORN] * is_wrong
+        yield f"an MSET {what}", several_keys.check(history), [several_keys.TORN] * is_wrong
 
 
 def _element_stories() -> Iterator[Story]:

@@ -52,11 +52,9 @@ class Workloads:
         except OSError:
             pass  # `finish` reports it
 
-    def finish(self, restarts: list[int]) -> Result:
-        """`restarts`: when daemons were started, in monotonic ns."""
+    def finish(self) -> Result:
         self.tell(None)
         try:
-            self._pipe.send(restarts)
             result: Result = self._pipe.recv()
         except (EOFError, OSError):
             result = Result([Violation(IDLE, "their process has failed")], {}, [], Counter())
@@ -81,11 +79,9 @@ class Workloads:
                 while (targets := pipe.recv()) is not None:
                     for _, session in clients:
                         session.targets = targets
-                restarts = [each - began for each in pipe.recv()]
             except EOFError:
                 os._exit(0)  # the run is gone
             for workload in workloads:
-                workload.restarts = restarts
                 workload.stopping.set()
         for each in running:
             each.result()
