@@ -124,7 +124,8 @@ Task<bool> Batch::run(std::span<const Command> due, std::optional<uint64_t> gene
   if (generation) pages.prepare(*generation);
   run_.run(due, pages, false);
   if (Execution::is_needed(run_, pages)) {
-    if (!prepare_long_run() || !co_await complete_run(due, std::move(pages))) co_return false;
+    if (!prepare_long_run()) co_return false;
+    if (!co_await complete_run(due, std::move(pages))) co_return false;
   }
   co_return judge_run();
 }

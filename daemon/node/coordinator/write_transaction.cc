@@ -47,9 +47,8 @@ Task<> WriteTransaction::go() {
       co_await proposer_.await_decisions(coordinator_.recovery());
     } else if (proposer_.needs_write_back()) {
       co_await proposer_.write_back();
-    } else if (!gather() && co_await run_transactions() && are_rows_ready() &&
-               proposer_.is_admitted() && has_memory_for_intents()) {
-      co_await commit();
+    } else if (!gather()) {
+      if (co_await run_transactions() && is_run_ready()) co_await commit();
     }
   }
 }
@@ -124,6 +123,10 @@ Task<bool> WriteTransaction::run_transactions() {
 bool WriteTransaction::prepare_long_run() {
   rounds_.keep_locks();
   return true;
+}
+
+bool WriteTransaction::is_run_ready() {
+  return are_rows_ready() && proposer_.is_admitted() && has_memory_for_intents();
 }
 
 // A quick run has no permit for what it has made, so its intents count like records that were read.

@@ -45,6 +45,7 @@ class WriteTransaction final : public TransactionBatch {
   Task<bool> run_transactions();
   bool prepare_long_run() override;
   void on_lacking_keys() override { add_new_keys(); }
+  bool is_run_ready();
   bool has_memory_for_intents();
 
   // ---- Commit
