@@ -18,7 +18,8 @@ bool share_rack(const ClusterState& cluster, NodeId member) {
          self->rack() == other->rack();
 }
 
-// Gossip tells only that a disk is low. Such a member then takes nothing but deletions.
+// Gossip tells only whether a disk is low. A member with a low disk is assumed to take nothing but
+// deletions.
 DiskRoom room_by_gossip(const HealthState& health, NodeId member) {
   const auto told = health.refusals.find(member);
   if (told == health.refusals.end() || !told->second.values) return {};
@@ -103,10 +104,11 @@ void Links::judge(Link& link) {
   if (!link.tells_room) link.room = room_by_gossip(health_, member);
   if (std::exchange(link.rack_epoch, cluster_.view->epoch()) != cluster_.view->epoch())
     link.is_in_own_rack = share_rack(cluster_, member);
-  // It goes first, unless it usually takes longer than the others do at their slowest.
+  // An owner in this daemon's rack is asked first, unless it usually takes longer than the others
+  // do at their slowest.
   if (link.is_in_own_rack) link.rank = reads_.mean(member, now) - microseconds(1);
   if (member == cluster_.self) {
-    // It needs no network, unless its disk is slow.
+    // This daemon needs no network to reach itself, so it is asked first unless its disk is slow.
     if (link.read_limit < milliseconds(10)) link.rank = Duration::min();
   } else if (runtime_.has_just_lost(member) || health_.stalling.contains(member) ||
              health_.doubtful_members.contains(member) ||
@@ -163,7 +165,8 @@ void Links::on_reply(NodeId from, const pb::BatchReply& reply) {
     link->second.room = {reply.disk_free(), reply.disk_reserve(), reply.is_disk_low()};
   if (reply.has_records()) writes_[link->second.number] = reply.writes();
   if (reply.sent_us() == 0 || (!reply.has_records() && !reply.has_stored())) return;
-  // The reply may be for an earlier process, whose clock had another start.
+  // The sample is clamped, since the reply may be meant for an earlier process, whose clock had
+  // another origin.
   constexpr int64_t kLongestUs = 5'000'000;
   const int64_t now_us = now.time_since_epoch() / microseconds(1);
   const int64_t us = now_us - std::clamp(reply.sent_us(), now_us - kLongestUs, now_us);
@@ -174,7 +177,7 @@ void Links::on_reply(NodeId from, const pb::BatchReply& reply) {
 void Links::on_silence(Link& link, Instant since) {
   const Instant now = runtime_.now.at;
   if (link.heard_at > since) return;
-  link.heard_at = now;  // once for all that wait
+  link.heard_at = now;  // One silence counts once, however many rounds wait for the member.
   reads_.note(link.member, now - since, now);
 }
 

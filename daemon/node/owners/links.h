@@ -1,5 +1,6 @@
-// Links: what this daemon's coordinator has for each owner in one turn of its loop, which leaves as
-// one batch, and how quickly the owners answer. One for each Node.
+// Links: this daemon's side of its traffic with each owner. It gathers the entries that the
+// coordinator has for an owner in one turn of the event loop, sends them as one message, and
+// measures how quickly each owner answers. Each Node has one.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
@@ -25,41 +26,47 @@ namespace torc::node {
 
 struct Link {
   NodeId member{};
-  uint32_t number = 0;   // from 0 on
-  bool is_live = false;  // a suspect is
-  Duration rank{};       // the lowest are asked first
+  uint32_t number = 0;   // Links are numbered from 0, in the order of their first use.
+  bool is_live = false;  // A member that gossip only suspects counts as live.
+  Duration rank{};       // The owners with the lowest rank are asked first.
   bool is_in_own_rack = false;
-  uint64_t rack_epoch = 0;  // in which that was so
-  // A later answer would be unusual.
+  uint64_t rack_epoch = 0;  // `is_in_own_rack` was computed in this epoch.
+  // An answer to a read or a store that takes longer than its limit is unusually late.
   Duration read_limit{};
   Duration store_limit{};
-  DiskRoom room{};          // as the member has last told it
-  bool tells_room = false;  // in its replies; else gossip tells whether its disk is low
+  DiskRoom room{};  // The member has last reported this room on its disk.
+  // The member's replies report its room. Otherwise only gossip tells whether its disk is low.
+  bool tells_room = false;
   Instant heard_at{};
-  Instant judged_at{};  // for liveness, rank and limits; Instant(): they are out of date
+  // Liveness, rank and limits were computed at this time. Instant() marks them as out of date.
+  Instant judged_at{};
 
   struct Batch {
     std::string entries{};
     size_t count = 0;
     uint64_t epoch = 0;
-    size_t last_bytes = 0;  // about so many will come
+    size_t last_bytes = 0;  // The next batch is expected to have about this size.
   };
-  // So far, one for each stream: tiny entries must not wait for others on a slow link.
+  // Each stream has its own unsent batch, so that tiny entries do not wait behind larger ones on a
+  // slow link.
   std::array<Batch, kStreams> batches{};
 };
 
-// Those of a partition, as one epoch has them. Partitions with the same ones share them.
+// The owners of a partition in one epoch. Partitions with the same owners share one instance.
 struct Owners {
-  std::vector<Link*> links{};  // by their bit in a ReplicaSet
-  ReplicaSet from = 0;         // at rest both are the same
+  std::vector<Link*> links{};  // An owner's index here is its bit in a ReplicaSet.
+  // The partition moves from these owners to those in `to`. The two sets are equal unless it moves.
+  ReplicaSet from = 0;
   ReplicaSet to = 0;
   Quorum majority{};
 
-  uint64_t judged_in = 0;  // as Links counts; these two are of then
+  // `live` and `fastest` were computed when Links::judgments_ had this value.
+  uint64_t judged_in = 0;
   ReplicaSet live = 0;
-  ReplicaSet fastest = 0;  // a majority; none if too few live
+  ReplicaSet fastest = 0;  // This is the fastest majority, or empty if too few owners are live.
 
-  // Those of `candidates` that are likely to meet the quorum first, and the best of them.
+  // fastest_of() returns the candidates that are likely to meet the quorum first, and best_of() the
+  // candidate with the lowest rank.
   ReplicaSet fastest_of(ReplicaSet candidates, const Quorum& quorum) const;
   uint32_t best_of(ReplicaSet candidates) const;
 };
@@ -69,11 +76,12 @@ class Links final : public Part {
   Links(Runtime& runtime, const ClusterState& cluster, const HealthState& health)
       : runtime_(runtime), cluster_(cluster), health_(health) {}
 
-  // It stays where it is for ever.
+  // Returns the link to the member. The reference stays valid as long as Links does.
   Link& to(NodeId member);
-  // In the newest view. While the partition moves, `is_joint` adds those that it moves to.
+  // Returns the partition's owners in the newest view. While the partition moves, `is_joint` adds
+  // the owners that it moves to.
   const std::shared_ptr<Owners>& owners_of(uint32_t partition, bool is_joint);
-  // Brings their liveness and rank up to date.
+  // Brings the liveness and the rank of these owners up to date.
   void judge(Owners& owners) {
     if (std::exchange(judged_at_, runtime_.now.at) != runtime_.now.at) ++judgments_;
     if (owners.judged_in != judgments_) judge_anew(owners);
@@ -81,15 +89,17 @@ class Links final : public Part {
   Runtime& runtime() const { return runtime_; }
   const ClusterState& cluster() const { return cluster_; }
 
-  // The entry leaves when the timers next run; a large one at once, and alone.
+  // Queues an entry, which is sent when the timers next run. A large entry is sent at once, and
+  // alone.
   void send(Link& link, uint64_t epoch, RequestHead head, std::string_view key,
             std::string_view record = {});
 
-  // By the number of a link: the count of its writes that the owner has last told.
+  // Returns the count of writes that each owner has last reported, indexed by Link::number.
   const std::vector<uint64_t>& writes() const { return writes_; }
 
-  // The owners of a key have sent different records. That is usual when coordinators take turns and
-  // each locks another majority, so for a while the asks of this partition go to all its owners.
+  // Notes that the owners of a key have sent different records. That is usual when coordinators
+  // take turns and each locks another majority, so for a while the asks of this partition go to all
+  // its owners.
   void note_disagreement(uint32_t partition) {
     ask_all_until_[partition % ask_all_until_.size()] = runtime_.now.at + std::chrono::seconds(1);
   }
@@ -98,7 +108,8 @@ class Links final : public Part {
   }
 
   void on_reply(NodeId from, const pb::BatchReply& reply);
-  // It has owed an answer since then. Else a member that is silent would keep its rank.
+  // Notes that the member has owed an answer since this time. Without that, a silent member would
+  // keep its rank.
   void on_silence(Link& link, Instant since);
   void on_peer_lost(const Address& peer);
   void on_liveness_changed();
@@ -113,14 +124,17 @@ class Links final : public Part {
   const ClusterState& cluster_;
   const HealthState& health_;
   std::unordered_map<uint64_t, Link> links_;
-  std::pair<const ClusterView*, uint64_t> view_{};  // with its epoch
-  // Of that view, by where it keeps their lists.
+  // This is the last view that was used, with its epoch.
+  std::pair<const ClusterView*, uint64_t> view_{};
+  // The Owners of `view_` are cached here, under the addresses of the view's two lists of owners.
   absl::flat_hash_map<std::pair<const NodeId*, const NodeId*>, std::shared_ptr<Owners>> owners_;
   Instant judged_at_{};
   uint64_t judgments_ = 1;
-  std::vector<std::pair<Link*, Channel>> unsent_;  // the timer is set while there are any
+  // The timer is set while these links have unsent entries.
+  std::vector<std::pair<Link*, Channel>> unsent_;
   std::vector<uint64_t> writes_;
-  std::array<Instant, 256> ask_all_until_{};  // partitions beyond that share a place
+  // Partitions share the slots of this array, by their remainder.
+  std::array<Instant, 256> ask_all_until_{};
   RoundTrips reads_;
   RoundTrips stores_;
 };

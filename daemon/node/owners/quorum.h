@@ -1,6 +1,6 @@
-// Quorum: which sets of a round's replicas suffice for it. While data moves there are two
-// groups of replicas, those it moves from and those it moves to, and a quorum needs enough of each;
-// at rest both are the same group. Pure.
+// Quorum: tells which sets of a round's replicas are enough. While a partition moves, it has two
+// groups of replicas, the old owners and the new ones, and a quorum needs enough of each. At other
+// times the two groups are the same. Pure.
 #pragma once
 
 #include <algorithm>
@@ -12,7 +12,8 @@ namespace torc::node {
 // Bit i stands for replica i of a round.
 using ReplicaSet = uint32_t;
 
-// For sets this small, far quicker than the call that std::popcount is on baseline x86-64.
+// Counts the replicas in the set. For such small sets this is far quicker than std::popcount, which
+// is a function call on baseline x86-64.
 constexpr uint32_t count_of(ReplicaSet set) {
   uint32_t count = 0;
   do count += static_cast<uint32_t>(0x4332'3221'3221'2110ULL >> (set & 15) * 4 & 15);
@@ -39,20 +40,20 @@ class Quorum {
     bool operator==(const Group&) const = default;
   };
 
-  Quorum() = default;  // needs nothing
+  Quorum() = default;  // Any set meets this quorum, even the empty one.
   Quorum(Group from, Group to) : from_(from), to_(to) {}
 
   bool is_met_by(ReplicaSet set) const {
     return from_.is_met_by(set) && (to_.members == from_.members || to_.is_met_by(set));
   }
-  // How many more replicas `set` needs, in the group that lacks most.
+  // Returns how many more replicas `set` needs in the group that lacks the most.
   uint32_t lacks(ReplicaSet set) const { return std::max(from_.lacks(set), to_.lacks(set)); }
   bool are_majorities() const {
     return 2 * from_.needed > from_.size() && 2 * to_.needed > to_.size();
   }
-  // The group that `set` does not suffice for. REQUIRES: !is_met_by(set).
+  // Returns a group of which `set` has too few. REQUIRES: !is_met_by(set).
   const Group& missed_by(ReplicaSet set) const { return from_.is_met_by(set) ? to_ : from_; }
-  // Only of those that data moves from.
+  // Returns the quorum that counts only the old owners.
   Quorum of_old() const { return {from_, from_}; }
   bool operator==(const Quorum&) const = default;
 

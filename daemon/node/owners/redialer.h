@@ -17,9 +17,10 @@ class Redialer {
 
   Redialer(Runtime& runtime, const ClusterState& cluster) : runtime_(runtime), cluster_(cluster) {}
 
-  // True while the member may still answer. Gossip reports when it has.
+  // Contacts the member if that is due. Returns true while it may still answer; gossip reports when
+  // it has.
   bool redial(NodeId id);
-  // The stream to this address broke or was refused.
+  // Called when the stream to this address has broken or was refused.
   void on_peer_lost(const Address& peer);
 
  private:
@@ -30,7 +31,7 @@ class Redialer {
 
   Runtime& runtime_;
   const ClusterState& cluster_;
-  std::map<NodeId, Attempt> attempts_;  // of the topology's members only
+  std::map<NodeId, Attempt> attempts_;  // Only members of the topology have an entry.
 };
 
 }  // namespace torc::node

@@ -1,4 +1,5 @@
-// What every request to the owners of a key goes by: its time, and how many of them it needs. Pure.
+// The rules that all requests to the owners of a key share: how long their steps may take, and how
+// many owners a consistency level needs. Pure.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +16,8 @@ namespace torc::node {
 // before it reports the member as missing.
 constexpr Duration kFirstWordMax = std::chrono::seconds(2);
 
-// A lock lapses after four usual rounds, within these limits. Slow work renews it for the longer.
+// A lock lapses after four times the usual duration of a round, clamped to these limits. Slow work
+// renews its locks for kLeaseMax.
 constexpr Duration kLeaseMin = std::chrono::milliseconds(20);
 constexpr Duration kLeaseMax = std::chrono::seconds(1);
 
@@ -23,26 +25,29 @@ constexpr uint16_t lease_ms_of(Duration lease) {
   return static_cast<uint16_t>(lease / std::chrono::milliseconds(1));
 }
 
-// At a rate that even a slow network reaches.
+// Returns the time that so many bytes need at 8 MB/s, a rate that even a slow network reaches.
 constexpr Duration carrying_time(size_t bytes) {
   return std::chrono::milliseconds(bytes / 8192);
 }
 
-// How many of so many owners a level needs; the error says why it cannot be.
+// Returns how many of so many owners the level needs, or the reason why the level is impossible.
 std::expected<uint32_t, std::string> replicas_needed(Level level, uint32_t owners);
-// UNAVAILABLE. `missing`: the names of those that are down.
+// Returns an UNAVAILABLE error. `missing` has the names of the owners that are down.
 ErrorReply too_few_replicas_error(uint32_t needed, uint32_t owners, const std::string& missing);
-// The member has not been heard from yet, but this daemon has known it for a short time only.
+// Returns true if this daemon has not heard from the member yet, but has known of it only for a
+// short time.
 bool may_yet_be_heard(const Runtime& runtime, const ClusterState& cluster, NodeId member);
 
-// Why a level above a majority cannot be met for the key now, if it cannot.
+// Returns an error if the level is `all` or a number, and the key has too few living owners for it.
 std::optional<ErrorReply> refusal_of_level(const Runtime& runtime, const ClusterState& cluster,
                                            const std::string& key, Level level);
-// Whatever has become of a step before the last, the request has not happened.
+// Turns a timeout into an error that says that nothing has happened. It is for the steps before a
+// request's last one, since the request has no effect whatever has become of these.
 ErrorReply as_refusal(ErrorReply error);
-// Such a request can wait for an owner that those at quorum do without.
+// Returns true if the level needs more than a majority. Such a request may wait for an owner that
+// requests at `quorum` do without.
 bool exceeds_majority(Level level, const ClusterView& view);
-// A write at this level may do without promises.
+// Returns true if a write at this level may do without promises.
 bool is_weak(Level level, const ClusterView& view);
 
 }  // namespace torc::node

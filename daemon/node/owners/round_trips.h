@@ -24,7 +24,7 @@ class RoundTrips {
   }
 
   Duration mean(NodeId member, Instant now) const { return of(member, now).mean; }
-  // A later answer would be unusual. 0: nothing is known.
+  // Returns the time after which an answer is unusually late, or 0 if nothing is known.
   Duration limit(NodeId member, Instant now) const {
     const Estimate estimate = of(member, now);
     return estimate.mean + 4 * estimate.deviation;
@@ -37,7 +37,7 @@ class RoundTrips {
     Instant at{};
   };
 
-  // Halved for each second of its age.
+  // Returns the member's estimate, halved for each second of its age.
   Estimate of(NodeId member, Instant now) const {
     const auto found = estimates_.find(member);
     if (found == estimates_.end()) return {};

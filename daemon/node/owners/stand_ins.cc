@@ -6,7 +6,8 @@
 namespace torc::node {
 namespace {
 
-// A new member that is cut off for a minute is dropped, with all that it keeps.
+// A joining member that is cut off for a minute is dropped from the cluster, with all the writes
+// that it keeps.
 bool may_be_dropped(const ClusterView& view, NodeId member) {
   return view.topology().find(member)->role() == pb::JOINING;
 }
@@ -16,7 +17,7 @@ bool may_be_dropped(const ClusterView& view, NodeId member) {
 std::vector<NodeId> StandIns::members_of(const pb::TopologyBody& topology,
                                          uint32_t partition) const {
   std::vector<NodeId> members;
-  // No purge waits for the writes that a member keeps while it is out.
+  // A member that is out is no fallback, since purges do not wait for the writes that it keeps.
   for (const pb::TopologyMember& member : topology.members()) {
     if (membership::takes_data(member)) members.push_back({member.id()});
   }
@@ -38,7 +39,7 @@ std::vector<NodeId> StandIns::for_partition(uint32_t partition) const {
 
 void StandIns::relay(RequestId id, pb::KeptWrite write) {
   const ClusterView& view = *cluster_.view;
-  // The view of a daemon that has left stays behind.
+  // The view of a daemon that has left is out of date, so its dismissal tells the members.
   const pb::TopologyBody& newest =
       (cluster_.dismissal != nullptr ? *cluster_.dismissal : view.topology()).body();
   std::vector<NodeId> members = members_of(newest, view.partition_of(write.key()));
@@ -136,7 +137,8 @@ void StandIns::on_deadline(uint64_t cookie) {
     return end(cookie,
                ErrorReply{ErrorReply::kTimeout, "outcome unknown: too few members keep the write"});
   }
-  // A member keeps each copy that it is sent, so it gets a second one late.
+  // A member keeps every copy that it is sent, so the request is repeated to the same member only
+  // after a longer delay.
   const Duration delay = kResendAfter * (running.asked < running.order.members.size() ? 1 : 4);
   running.timer = runtime_.deadlines.set(std::min(runtime_.now.at + delay, running.order.deadline),
                                          *this, cookie);
