@@ -1,4 +1,4 @@
-// Answers: the entries of one reply to a coordinator, until it is sent. A plain value.
+// Answers: collects the entries of one reply to a coordinator, and sends them. A plain value.
 #pragma once
 
 #include <algorithm>
@@ -13,12 +13,14 @@
 
 namespace torc::node {
 
-// Who has sent a batch, and under which epoch.
+// The coordinator that has sent a batch, and the epoch under which it has.
 struct Asker {
   NodeId id{};
   Address address{};
   uint64_t epoch = 0;
-  int64_t sent_us = 0;  // as in pb::Batch; 0 once the request has waited for more than the disk
+  // The reply echoes this time of pb::Batch, so that the coordinator can measure the round trip. It
+  // is set to 0 once the request has waited for anything but the disk.
+  int64_t sent_us = 0;
 };
 
 class Answers {
@@ -32,8 +34,9 @@ class Answers {
   }
   void add(RoundId round, ReplyHead::Status status) { add({.round = round, .status = status}); }
 
-  // Does nothing without entries. `reply` has what only some replies tell. REQUIRES: a large record
-  // is the only entry; `permit` is for that.
+  // Sends the entries, if there are any. The caller sets in `reply` the fields that only some
+  // replies have. `permit` covers the memory of a large record. REQUIRES: a large record is the
+  // only entry.
   void send(Runtime& runtime, const ClusterState& cluster, const DiskRoom& room, const Asker& to,
             pb::BatchReply reply = {}, Permit permit = {}) {
     if (tiny_.empty() && others_.empty()) return;
@@ -55,7 +58,8 @@ class Answers {
   }
 
  private:
-  std::string tiny_;  // they must not wait for the others on a slow link
+  // Tiny entries travel apart, so that they do not wait behind the others on a slow link.
+  std::string tiny_;
   std::string others_;
   size_t largest_ = 0;
   RoundId last_round_ = 0;

@@ -5,7 +5,8 @@
 namespace torc::node {
 namespace {
 
-// The alarm about an error of the disk ends with the first success so long after the last one.
+// The alarm about storage errors ends with the first success that comes this long after the last
+// error.
 constexpr Duration kErrorShown = std::chrono::minutes(10);
 
 Symptom symptom_of_low(const DiskSpace& disk) {
@@ -35,7 +36,7 @@ void DiskGuard::watch(Instant since, bool is_write, const Status& status) {
   disk_.storage_wait += (runtime_.now.at - since - disk_.storage_wait) / kSmoothing;
   ++disk_.storage_waits;
   Conditions& conditions = runtime_.conditions;
-  // The first error is the one to show.
+  // An alarm keeps the text of its first error.
   const auto raise = [&](Symptom symptom) {
     if (!conditions.holds(symptom)) conditions.raise(symptom, {.detail = status.message()});
   };

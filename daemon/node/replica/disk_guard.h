@@ -1,5 +1,5 @@
-// DiskGuard: counts the room that writes take on the disk, and raises the alarms about its space
-// and its errors. Used by the parts of this room.
+// DiskGuard: counts the space that writes take on the disk, and raises the alarms about low space
+// and storage errors. Used by the classes of this folder.
 #pragma once
 
 #include <cstddef>
@@ -13,12 +13,15 @@ class DiskGuard {
  public:
   DiskGuard(Runtime& runtime, DiskState& disk) : runtime_(runtime), disk_(disk) {}
 
-  // A write takes so many bytes, of which the shell tells the Node a while later.
+  // Subtracts a write from the free space at once, since the shell reports the disk's real space
+  // only a while later.
   void take_room(size_t bytes);
-  // DiskState::space has changed. New values are refused while less than its reserve is free.
+  // Called when DiskState::space has changed. New values are refused while less than the disk's
+  // reserve is free.
   void judge_space();
 
-  // A request that came then has ended in storage.
+  // Called when storage has finished a request that arrived at `since`. Updates the mean wait for
+  // storage, and the alarms.
   void watch(Instant since, bool is_write, const Status& status);
 
  private:

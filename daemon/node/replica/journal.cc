@@ -56,7 +56,7 @@ void Journal::add_read(std::string_view key, std::string_view record, uint64_t f
 void Journal::on_request(const pb::Envelope& message) {
   if (!is_open()) renew();
   Follower& follower = followers_[{message.from()}];
-  // A request that is repeated must not put its answer off.
+  // A repeated request must not postpone the answer.
   if (!std::exchange(follower.is_waiting, true)) follower.asked_at = runtime_.now.at;
   follower.address = Address::from_bytes(message.sender());
   follower.request = message.journal_request();
@@ -77,7 +77,7 @@ Instant Journal::due_at(const Follower& follower) const {
 void Journal::on_deadline(uint64_t /*cookie*/) {
   wakes_at_ = kNever;
   has_news_ = false;
-  // Such a disk can change without a store.
+  // A disk that is in doubt can change without a store, so its journal would be incomplete.
   if (disk_.is_doubtful) followers_.clear();
   const Instant now = runtime_.now.at;
   std::erase_if(followers_, [&](const auto& one) {
@@ -91,7 +91,7 @@ void Journal::on_deadline(uint64_t /*cookie*/) {
     if (can_continue(follower.request)) needed = std::min(needed, follower.request.position());
     wake_at(due_at(follower));
   }
-  // No more is moved than is dropped.
+  // Dropping changes moves the remaining ones, so it waits until at least half can go.
   if (needed - begin_ >= end() - needed) drop_before(needed);
   if (!followers_.empty()) return;
   id_ = 0;

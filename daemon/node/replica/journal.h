@@ -1,7 +1,7 @@
-// Journal: the keys that this owner has stored lately, and on request those with a lifetime that
-// were read, for the daemons whose clients cache them (tracking/README.md). It is kept only while
-// one of these asks, in bounded memory, and a follower always finds out if it has missed a part.
-// Owned by the Replica.
+// Journal: a log of the keys that this owner has stored lately, for the daemons whose clients cache
+// keys (tracking/README.md). On request it also lists the keys with a lifetime that were read. It
+// is kept in bounded memory, and only while such a daemon, a *follower*, asks for it. A follower
+// always finds out if it has missed a part. Owned by the Replica.
 #pragma once
 
 #include <chrono>
@@ -19,21 +19,22 @@ namespace torc::node {
 
 class Journal final : public Part {
  public:
-  // A request without news is answered after so long.
+  // A request for which there are no changes is answered after this time.
   static constexpr Duration kHeartbeat = std::chrono::milliseconds(250);
 
   Journal(Runtime& runtime, const ClusterState& cluster, const DiskState& disk)
       : runtime_(runtime), cluster_(cluster), disk_(disk) {}
 
   bool is_open() const { return id_ != 0; }
-  // As in change.h; empty for a key that no client can read.
+  // Returns the journal's entry for a record, encoded as in change.h. It is empty for a key that no
+  // client can read.
   static std::string change_of(std::string_view key, const storage::RecordView& record);
-  // Reads find the record by now. Null: its store began before the journal was open.
-  // REQUIRES: is_open().
+  // Adds a change whose record reads can find by now. Null stands for a store that began before the
+  // journal was open, which followers see as a gap. REQUIRES: is_open().
   void add(const std::string* change);
   bool lists_reads() const { return lists_reads_; }
-  // Lists the record, or its head, if a lifetime in it ends after `floor_ms`. REQUIRES:
-  // lists_reads().
+  // Lists a read of the record, or of its head, if a lifetime in it ends after the expiry floor.
+  // REQUIRES: lists_reads().
   void add_read(std::string_view key, std::string_view record, uint64_t floor_ms);
 
   void on_request(const pb::Envelope& message);
@@ -42,7 +43,8 @@ class Journal final : public Part {
  private:
   static constexpr size_t kBytesMax = 16 << 20;
   static constexpr size_t kReplyBytes = 256 << 10;
-  // Between two answers to one follower, so that a busy owner sends many changes at once.
+  // Two answers to one follower are at least this far apart, so that a busy owner sends many
+  // changes at once.
   static constexpr Duration kPause = std::chrono::milliseconds(2);
   static constexpr Duration kFollowerKept = std::chrono::seconds(3);
 
@@ -65,14 +67,15 @@ class Journal final : public Part {
   Runtime& runtime_;
   const ClusterState& cluster_;
   const DiskState& disk_;
-  uint64_t id_ = 0;     // random; another one after each gap
-  uint64_t begin_ = 0;  // the position of `changes_`, in bytes
+  // This random number changes after each gap. It is 0 while the journal is closed.
+  uint64_t id_ = 0;
+  uint64_t begin_ = 0;  // This is the position of the first byte of `changes_` in the journal.
   std::string changes_;
   std::map<NodeId, Follower> followers_;
   Deadlines::Handle timer_ = 0;
   Instant wakes_at_ = kNever;
-  bool lists_reads_ = false;  // a follower wants that
-  bool has_news_ = false;     // since the followers were last looked at
+  bool lists_reads_ = false;  // Some follower wants reads to be listed.
+  bool has_news_ = false;     // Changes were added since the followers were last served.
 };
 
 }  // namespace torc::node

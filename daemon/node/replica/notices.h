@@ -1,6 +1,6 @@
-// Notices: for some keys the newest intent that is known to have committed. They are in memory
-// only, and any may be forgotten: whoever needs one that is lost recovers the transaction. Pure;
-// used by the Replica.
+// Notices: remembers, for some keys, the newest intent that is known to have committed. A notice is
+// kept only in memory, and may be forgotten at any time: a coordinator that misses one recovers the
+// transaction instead. Pure; used by the Replica.
 #pragma once
 
 #include <algorithm>
@@ -19,7 +19,7 @@ class Notices {
     slots_.resize(slot_count_);
     slots_[key % slot_count_] = {key, std::max(ballot, newest(key))};
   }
-  // The HLC of its ballot; 0: none is known.
+  // Returns the ballot (its HLC) of the key's newest committed intent, or 0 if none is known.
   uint64_t newest(Promises::KeyId key) const {
     if (slots_.empty()) return 0;
     const Slot& slot = slots_[key % slot_count_];
@@ -33,7 +33,7 @@ class Notices {
   };
 
   const size_t slot_count_;
-  std::vector<Slot> slots_;  // none until the first notice
+  std::vector<Slot> slots_;  // The slots are allocated with the first notice.
 };
 
 }  // namespace torc::node

@@ -1,5 +1,5 @@
-// Ownership: whether a request, by the epoch that it is stamped with, is for this daemon's copy of
-// a partition, and whether that copy may be read. Used by the parts of this room.
+// Ownership: tells from the epoch of a request whether the request is meant for this daemon's copy
+// of a partition, and whether that copy may be read. Used by the classes of this folder.
 #pragma once
 
 #include <algorithm>
@@ -17,14 +17,14 @@ class Ownership {
   Ownership(Runtime& runtime, const ClusterState& cluster, const DiskState& disk)
       : runtime_(runtime), cluster_(cluster), disk_(disk), cleared_(runtime, cluster) {}
 
-  // What the disk holds of ClearedPartitions.
+  // `cleared` is the state of ClearedPartitions that is stored on the disk.
   void start(uint64_t cleared) { cleared_.start(cleared); }
-  // REQUIRES: called before any request of this view.
+  // REQUIRES: it is called before any request is served under the new view.
   void on_view_changed() { cleared_.on_view_changed(); }
 
-  // Since `epoch` neither the partition's owners nor their roles have changed, so the sender
-  // addresses the same ones as this daemon would, and this daemon is one of them. And it knows
-  // `flush`, the last one that concerns its request.
+  // Returns true if this daemon owns the partition, and the sender addresses the same owners as
+  // this daemon would: neither the owners nor their roles have changed since `epoch`. The sender
+  // must also know `flush`, the epoch of the last flush that concerns its request.
   bool takes(uint64_t epoch, uint32_t partition, uint64_t flush) const {
     const ClusterView& view = *cluster_.view;
     if (epoch > view.epoch() || partition >= view.partitions()) return false;

@@ -18,7 +18,7 @@ void Promises::count_all_as_written(uint64_t hlc) {
 
 Promises::Answer Promises::ask(KeyId key, const storage::Version& ballot, bool reads, Instant now,
                                Instant until, bool holds, bool gives_way) {
-  // As long as a batch usually needs to try again.
+  // A key counts as contended for as long as a batch usually needs for a retry.
   constexpr uint64_t kContendedFor = storage::Hlc::from_ms(2000);
   Busy& busy = make_busy(key);
   if (ballot == busy.promise) {
@@ -144,7 +144,7 @@ void Promises::end_store(KeyId key, uint64_t stored) {
 }
 
 void Promises::sweep(Instant now) {
-  // No request lasts so long.
+  // No request lasts this long, so an older hold is left over and can go.
   constexpr Duration kHoldMax = std::chrono::seconds(30);
   const auto is_lapsed = [&](const Busy& busy) {
     return busy.locked_until != Instant() && busy.locked_until <= now &&
@@ -156,7 +156,8 @@ void Promises::sweep(Instant now) {
   for (const Busy& busy : busy_) {
     if (is_lapsed(busy) || is_old(busy)) due.push_back(busy.key);
   }
-  std::ranges::sort(due);  // which of two keys a slot remembers must not depend on their places
+  // Which of two keys a slot remembers must not depend on their places in `busy_`.
+  std::ranges::sort(due);
   for (const KeyId key : due) {
     Busy& busy = *find(key);
     if (is_lapsed(busy)) busy.locked_until = {};
@@ -178,7 +179,7 @@ const Promises::Busy* Promises::find(KeyId key) const {
   return at != kNone ? &busy_[at] : nullptr;
 }
 
-// All entries are in use.
+// Adds a free entry. REQUIRES: all entries are in use.
 void Promises::grow() {
   if (busy_.size() > 2 * std::max(slot_count_, heads_.size())) {
     heads_.assign(4 * busy_.size() + 1, kNone);

@@ -6,7 +6,7 @@
 namespace torc::node {
 
 void RangeServer::on_request(const pb::Envelope& message) {
-  // The cost of one range, whatever the reader wants.
+  // These limits bound the cost of one range, whatever the request asks for.
   constexpr uint32_t kKeysMax = 1000;
   constexpr uint32_t kBytesMax = 64 * 1024;
   const pb::RangeRequest& range = message.range();

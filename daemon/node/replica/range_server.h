@@ -16,7 +16,8 @@ namespace torc::node {
 
 class RangeServer final : public Part {
  public:
-  // Beyond these a range is refused: scans go on without a slow owner, and would fill its queue.
+  // A request is refused while so many others wait for storage, or one has waited so long. Scans go
+  // on without a slow owner, and would otherwise fill its queue.
   static constexpr size_t kWaitingMax = 2048;
   static constexpr Duration kWaitMax = std::chrono::seconds(1);
 
@@ -53,7 +54,8 @@ class RangeServer final : public Part {
   const Ownership& ownership_;
   DiskGuard& guard_;
   TopologyHooks& hooks_;
-  std::map<uint64_t, Pending> pending_;  // by cookie, which is their order
+  // The cookies count up, so the oldest request is the first.
+  std::map<uint64_t, Pending> pending_;
   uint64_t last_cookie_ = 0;
 };
 

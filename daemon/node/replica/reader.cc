@@ -66,7 +66,7 @@ void Reader::read_alone(const Asker& asker, const Question& head, uint32_t parti
   const auto go_on = [this, cookie, bytes, key = std::move(key)] {
     submit_alone(cookie, key, bytes);
   };
-  // This daemon's coordinator has a permit of its own.
+  // A read for this daemon's own coordinator needs no permit, since that has one for the record.
   if (!is_large || asker.id == cluster_.self ||
       runtime_.permits.serving.acquire(pending_.find(cookie)->permit, bytes,
                                        static_cast<uint32_t>(asker.id.value), go_on)) {
@@ -74,7 +74,7 @@ void Reader::read_alone(const Asker& asker, const Question& head, uint32_t parti
   }
 }
 
-// It may have waited, and so is judged like a request that comes only now.
+// The read may have waited for its permit, so it is checked again like a request that arrives now.
 void Reader::submit_alone(uint64_t cookie, std::string key, size_t seen_bytes) {
   const Pending& pending = *pending_.find(cookie);
   const Question& head = pending.heads.front();
@@ -133,7 +133,8 @@ void Reader::on_read(const Pending& pending, const storage::ReadRecords& reads, 
       answer(pending.heads[i], reads.record_of(item), item.bytes, answers);
       continue;
     }
-    // Alone it is read in the lane for its size, and tells its error.
+    // The record is read again by itself, which takes the storage lane for its size, and yields its
+    // own error.
     const storage::DataKey key = *storage::decode_data_key(reads.key_of(i));
     read_alone(pending.asker, pending.heads[i], key.partition, std::string(key.key));
   }
@@ -154,7 +155,8 @@ void Reader::answer(const Question& head, std::string_view record, size_t bytes,
     const auto stored = storage::RecordView::parse(record).value_or(storage::RecordView());
     is_typed = record.empty() || !stored.lock.empty() || !stored.causal.empty();
     is_noticed = !stored.lock.empty() && notices_.newest(head.key) == stored.version.hlc;
-    // Once the floors of all owners have passed it, its readers need not write its end.
+    // A read of an expired value raises the expiry floor. Once the expiry floors of all owners have
+    // passed the value, readers no longer have to store its end.
     if (head.verb == Verb::kRead) expiry_.judge(stored.expires_at());
   }
   if (head.wanted == Wanted::kIfTyped)

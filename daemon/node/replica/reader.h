@@ -1,5 +1,6 @@
-// Reader: answers reads, and asks that have their promise, from storage. Small records are read and
-// sent together; a large one alone, under a permit. Used by the Replica.
+// Reader: reads the records for reads, and for asks that have got their promise, and sends the
+// answers. Small records are read and sent together. A large record is read alone, under a memory
+// permit. Used by the Replica.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +22,7 @@
 
 namespace torc::node {
 
-// A read or an ask that may go to storage.
+// A read or an ask that the Replica has let through to storage.
 struct Question : RequestHead {
   Promises::KeyId key = 0;
   bool meets_hold = false;
@@ -43,13 +44,15 @@ class Reader final : public Part {
         notices_(notices),
         journal_(journal) {}
 
-  // The holds of the last process are lost. Replies say so while their pipelines may still run.
+  // Called after a restart, which has lost the holds of the previous process. The replies say so
+  // for as long as the pipelines of these holds may still run.
   void on_restart() { restarted_at_ = runtime_.now.at; }
 
   bool has_room() const { return keys_ < runtime_.config.replica_requests_max; }
-  // So many keys may be added.
+  // Announces that up to so many keys will be added, so that memory is allocated once.
   void expect(size_t keys) { expected_ = keys; }
-  // REQUIRES: submit() follows before the input ends, and before a key of another asker.
+  // Adds a key to the next read of storage. REQUIRES: submit() is called before the Node's present
+  // input ends, and before a key of another asker is added.
   void add(const Asker& asker, const Question& head, uint32_t partition, std::string_view key);
   void submit(const Asker& asker);
 
@@ -59,15 +62,17 @@ class Reader final : public Part {
   struct Pending {
     Asker asker{};
     Instant since{};
-    // As they were before the read began.
+    // The purge fence (`closed`) and the expiry floor are taken before the read begins.
     uint64_t closed = 0;
     uint64_t expiry_floor = 0;
-    uint64_t flush = 0;  // a later one may have hidden records from an asker that does not know it
+    // This was the last flush when the read began. A later flush may have hidden records from an
+    // asker that does not know of it.
+    uint64_t flush = 0;
     std::vector<Question> heads{};
-    // Of a key that is read alone:
+    // The fields below are used only for a key that is read alone.
     uint32_t partition = 0;
     Permit permit{};
-    std::string listed_key{};  // while the journal lists reads
+    std::string listed_key{};  // The key is kept only while the journal lists reads.
   };
 
   Pending begin(const Asker& asker) const;
@@ -93,8 +98,9 @@ class Reader final : public Part {
   std::vector<Question> added_heads_;
   size_t expected_ = 0;
   SlotTable<Pending, 32, Runtime::kCookieBits> pending_;
-  std::set<RoundId> large_;  // among them: an ask that is repeated meanwhile is not read again
-  size_t keys_ = 0;          // of them
+  // These rounds have a large read pending, so a repeated request does not read the record again.
+  std::set<RoundId> large_;
+  size_t keys_ = 0;  // So many keys are in `pending_`.
 };
 
 }  // namespace torc::node

@@ -16,7 +16,8 @@ namespace {
 
 using storage::RecordView;
 
-constexpr uint64_t kSweepCookie = 0;  // any other is a key
+// Any other timer cookie is the KeyId of a key that has waiters.
+constexpr uint64_t kSweepCookie = 0;
 
 Promises::KeyId id_of(std::string_view key) {
   return KeyHash()(key) | uint64_t{1} << 63;
@@ -29,10 +30,11 @@ bool has_old_value(Verb verb, const RecordView& record) {
 
 DiskRoom::Limit limit_for(const RequestHead& head, const RecordView& record) {
   if (head.remark == Remark::kUsesReserve) return DiskRoom::kAdmittedNoGrowth;
-  // The tombstone of an absent key takes room, too.
+  // A deletion has a limit too, since even the tombstone of an absent key takes room.
   if (!is_key(record))
     return head.remark == Remark::kNone ? DiskRoom::kNoGrowth : DiskRoom::kAdmittedNoGrowth;
-  // What clients may no longer write here, others would bring as repairs, so these have a limit.
+  // Repairs have a limit as well. Otherwise the data that clients may no longer write here would
+  // arrive from the other owners as repairs.
   return head.remark == Remark::kHasRoom || has_old_value(head.verb, record)
              ? DiskRoom::kAdmittedData
              : DiskRoom::kNewData;
@@ -47,7 +49,8 @@ void Replica::on_batch(const pb::Envelope& message, Permit permit) {
   if (asker.epoch > cluster_.view->epoch()) hooks_.behind(asker.address, asker.epoch);
   const uint64_t cookie =
       storing_.insert({.asker = asker, .since = runtime_.now.at, .arrival = std::move(permit)});
-  // Small writes share the log with large ones, so only some of these enter its queue at a time.
+  // Small writes share the write-ahead log with large ones, so only a few large ones may be in its
+  // queue at a time.
   Semaphore& queue = runtime_.permits.writes;
   const size_t bytes = batch.entries().size();
   const auto sender = static_cast<uint32_t>(asker.id.value);
@@ -148,13 +151,15 @@ void Replica::ask(const Asker& asker, const Entry& entry, uint32_t partition, An
   const Instant now = runtime_.now.at;
   if (!is_sweep_due_) sweep_later();
   if (head.ballot <= fence_.refused()) return answers.add(head.round, ReplyHead::kRefused);
-  // After a restart the floor is the ceiling.
+  // A restart raises the promise floor to the clock's durable ceiling, so no promise may be above
+  // that ceiling.
   if (!clock_.covers(head.ballot)) {
     waiting_bytes_ += sizeof(Waiter) + entry.key.size();
     return above_ceiling_.push_back({asker, head, std::string(entry.key), now});
   }
   const Promises::KeyId key = entry.id;
-  // Else a coordinator that tries again would pass those that have waited for its release.
+  // An ask for a key that this batch has just released queues up. Otherwise a coordinator that
+  // retries would pass the asks that have waited for its release.
   if (std::ranges::find(released_, key) != released_.end()) return wait(key, asker, entry, kNever);
   const bool is_blind = head.wanted == storage::Wanted::kIfTyped;
   const Promises::Answer answer = promises_.ask(
@@ -167,7 +172,8 @@ void Replica::ask(const Asker& asker, const Entry& entry, uint32_t partition, An
   if (answer.verdict == Promises::Answer::kHeld) return answers.add(head.round, ReplyHead::kHeld);
   if (answer.verdict == Promises::Answer::kRefused)
     return answers.add(head.round, ReplyHead::kRefused);
-  // It would drop the log, and the other write could not tell any more whether it has happened.
+  // A blind write would drop the key's log, and the contending write could then no longer tell
+  // whether it has taken effect.
   if (is_blind && answer.is_contended) return answers.add(head.round, ReplyHead::kMustRead);
   reader_.add(asker, {head, key, answer.meets_hold}, partition, entry.key);
 }
@@ -182,8 +188,9 @@ ReplyHead::Status Replica::check(const Asker& asker, const Entry& entry) const {
              : ReplyHead::kRefused;
 }
 
-// The entry will come again. A command that passed the hold meanwhile would leave the outcome of
-// the pipeline's command unknown.
+// Returns true if the ballot's hold must stay although its entry was put off. The entry will come
+// again, and a command that passed the hold meanwhile would leave the outcome of the pipeline's
+// command unknown.
 bool Replica::keeps_hold(Promises::KeyId key, const storage::Version& ballot,
                          ReplyHead::Status status) const {
   return status == ReplyHead::kLater && promises_.holder(key, runtime_.now.at) == ballot;
@@ -252,7 +259,8 @@ void Replica::on_clock_ready() {
 void Replica::on_deadline(uint64_t cookie) {
   if (cookie != kSweepCookie) return wake(cookie);
   promises_.sweep(runtime_.now.at);
-  // The disk has not stored the ceiling; their coordinators ask again.
+  // Asks that have waited a second for the disk to store a higher ceiling are dropped. Their
+  // coordinators ask again.
   std::erase_if(above_ceiling_, [this](const Waiter& waiter) {
     const bool is_old = runtime_.now.at - waiter.since > std::chrono::seconds(1);
     if (is_old) waiting_bytes_ -= sizeof(Waiter) + waiter.key.size();
@@ -262,7 +270,8 @@ void Replica::on_deadline(uint64_t cookie) {
   if (!promises_.is_idle() || !above_ceiling_.empty()) sweep_later();
 }
 
-// While keys are asked for, the ceiling is kept ahead of their ballots as well.
+// Schedules the next sweep. While keys are being asked for, this also keeps the clock's ceiling
+// ahead of their ballots.
 void Replica::sweep_later() {
   is_sweep_due_ = true;
   runtime_.deadlines.set(runtime_.now.at + std::chrono::milliseconds(250), *this, kSweepCookie);
@@ -275,7 +284,7 @@ void Replica::store(const Entry& entry, Stores& stores, storage::MergeRecords& m
                     Answers& answers) {
   const RequestHead& head = entry.head;
   const auto record = RecordView::parse(entry.record);
-  // This daemon's next ballot must be above it.
+  // The clock observes the record's version, since this daemon's next ballot must be above it.
   if (!record || entry.record.empty() || entry.record.size() > kRecordBytesMax ||
       !runtime_.observe(storage::newest_hlc(*record))) {
     ++runtime_.metrics.replica_refusals;
@@ -291,7 +300,7 @@ void Replica::store(const Entry& entry, Stores& stores, storage::MergeRecords& m
     if (!keeps_hold(store.key, ballot, status)) release(store.key, ballot);
     return answers.add(head.round, status);
   }
-  // A large intent can arrive after its notice.
+  // A large intent can arrive after its notice, and must not lock the key again then.
   if (head.verb == Verb::kIntend && notices_.newest(store.key) < store.version) {
     if (!is_sweep_due_) sweep_later();
     promises_.begin_intent(store.key, {store.version, stores.asker.id},
@@ -330,14 +339,15 @@ ReplyHead::Status Replica::check_store(const Entry& entry, const RecordView& rec
                                        const Store& store, uint64_t epoch) {
   const Verb verb = entry.head.verb;
   const size_t bytes = entry.record.size();
-  // Large writes leave a half to the small ones.
+  // Large writes may fill only half of the queue, so that small ones still get in.
   const size_t bytes_max = runtime_.config.replica_bytes_max / (runtime_.is_large(bytes) ? 2 : 1);
   if (!ownership_.takes(epoch, store.partition, flush_for(entry)) || storing_bytes_ >= bytes_max ||
       storing_keys_ >= runtime_.config.replica_requests_max) {
     return ReplyHead::kLater;
   }
-  // A disk that has gone back in time would take what is older than the writes that it has lost.
-  // And it would join causal values with older ones whose deletion it has lost.
+  // A disk that is in doubt may have gone back in time, so it takes only repairs. It would accept
+  // stores that are older than the writes which it has lost. It takes no causal repair either,
+  // since it would join the values with older ones whose deletion it has lost.
   if (disk_.is_doubtful && (verb != Verb::kRepair || !record.causal.empty()))
     return ReplyHead::kLater;
   if (!disk_.room().takes(limit_for(entry.head, record), bytes_to_admit(record, bytes)))
@@ -346,17 +356,20 @@ ReplyHead::Status Replica::check_store(const Entry& entry, const RecordView& rec
   if ((record.is_only_log() ? storage::oldest_hlc(record) : record.version.hlc) <= fence_.refused())
     return ReplyHead::kRefused;
   if (verb == Verb::kWeak) return ReplyHead::kOk;
-  // A later write may have got its promises from other owners, and overtake the store of a hold on
-  // its way here. It does not need this owner, and the hold does.
+  // A later write may have got its promises from other owners, and have overtaken the store of a
+  // hold on the way here. The later write is put off, since it can do without this owner and the
+  // hold cannot.
   const uint64_t held_by = promises_.holder(store.key, runtime_.now.at).hlc;
   if (held_by != 0 && held_by < record.version.hlc) return ReplyHead::kLater;
-  // No read has found the value expired under a hold, since reads wait for that.
+  // A store must not renew a value that the expiry floor has passed, since a read may have reported
+  // the value as expired. A hold is the exception, because reads wait for it.
   if (entry.head.alive_until != 0 && entry.head.alive_until <= expiry_.refused() &&
       held_by != record.version.hlc && runtime_.keeps(Rule::kRenewInTime)) {
     return ReplyHead::kRefused;
   }
   const Promises::Passage passage = promises_.judge_store(store.key, record.version.hlc);
-  // No higher ballot may come to bring the key, and its coordinator may have answered long ago.
+  // If only the promise floor refuses the store, there may be no higher ballot that brings this
+  // owner the key, and the coordinator may have answered long ago. So the key is noted for repair.
   if (passage == Promises::Passage::kForgotten)
     missed_.missed(cluster_.self, std::string(entry.key));
   const Rule rule = record.log.empty() ? Rule::kPromiseBlind : Rule::kPromiseStores;
@@ -365,7 +378,8 @@ ReplyHead::Status Replica::check_store(const Entry& entry, const RecordView& rec
 }
 
 bool Replica::may_be_purged(uint32_t partition, uint64_t closed, const RecordView& record) const {
-  // Siblings of an older format could change the garbage after it was compared.
+  // A causal record goes by the present purge fence, since siblings of an older format could change
+  // the garbage after the owners have compared it.
   const uint64_t fence = record.causal.empty() ? fence_.purged_under(partition) : fence_.closed();
   return closed < fence && storage::oldest_hlc(record) <= fence_.closed() &&
          runtime_.keeps(Rule::kFenceRepairs);
@@ -392,7 +406,7 @@ void Replica::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
     if (journal_.is_open() && merged && !merged->refused && !merged->is_typed)
       journal_.add(stores.changes.empty() ? nullptr : &stores.changes[i]);
     if (merged && merged->has_long_log)
-      missed_.missed(cluster_.self, merged->key);  // a heal trims it
+      missed_.missed(cluster_.self, merged->key);  // A heal will trim the key's log.
     ReplyHead head{.round = store.round};
     if (!merged) {
       if (result.status.ok()) guard_.watch(stores.since, true, merged.error());
@@ -418,7 +432,7 @@ void Replica::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
 }
 
 void Replica::on_disk_space() {
-  guard_.take_room(storing_bytes_);  // the disk does not show these yet
+  guard_.take_room(storing_bytes_);  // The disk's report does not include the pending stores.
   guard_.judge_space();
 }
 

@@ -1,6 +1,7 @@
-// Replica: this daemon as an owner. It promises keys to ballots, has them read, and stores records.
-// A record is acknowledged after it is durable, and an entry that is refused has changed nothing.
-// It knows coordinators, also its own daemon's, only by their batches. Driven by its Node.
+// Replica: this daemon in its role as an owner of keys, which is the acceptor of Paxos. It promises
+// keys to ballots, reads their records, and stores new ones. A record is acknowledged only after it
+// is durable, and an entry that is refused has changed nothing. The Replica knows coordinators,
+// even its own daemon's, only by their messages. Driven by its Node.
 #pragma once
 
 #include <array>
@@ -41,27 +42,29 @@ class Replica final : public Part {
         reader_(runtime, cluster, disk, expiry, fence, ownership, guard, promises_, notices_,
                 journal_) {}
 
-  // The clock has passed promises that this daemon does not know: those of its last process, or of
-  // the owners whose place it has taken.
+  // Raises the promise floor to the clock. The clock has passed the promises that this daemon does
+  // not know: those of its previous process, and those of the owners whose place it has taken.
   void forget_promises() { promises_.raise_floor(runtime_.hlc.read(0)); }
   void on_restart() { reader_.on_restart(); }
   void on_flush() { promises_.count_all_as_written(runtime_.hlc.read(0)); }
 
-  // `permit`: under which a large one has come. REQUIRES: the view is set.
+  // Serves a coordinator's batch. A large batch comes with the `permit` for its memory. REQUIRES:
+  // the view is set.
   void on_batch(const pb::Envelope& message, Permit permit = {});
   void on_clock_ready();
   void on_disk_space();
   void on_deadline(uint64_t cookie) override;
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
 
-  // Gets the key and the bytes of each page of a collection that it is about to store.
+  // This is called with the key and the bytes of each page of a collection, before it is stored.
   std::function<void(std::string_view, std::string_view)> on_page;
-  // Gets the partition and the key of each record that it is about to store.
+  // This is called with the partition and the key of each record, before the record is stored.
   std::function<void(uint32_t, std::string_view, const storage::RecordView&)> on_record;
 
   Journal& journal() { return journal_; }
 
-  // Changes when a write enters the partition's queue, when it is done, and by a flush.
+  // Returns a number that changes whenever the partition may have changed: when a write enters the
+  // disk's queue, when it is done, and at a flush.
   uint32_t writes_of(uint32_t partition) const {
     return writes_[partition % writes_.size()] + static_cast<uint32_t>(disk_.last_flush);
   }
@@ -73,7 +76,8 @@ class Replica final : public Part {
     std::string_view record{};
     Promises::KeyId id = 0;
   };
-  // An ask that waits for a lock, the disk or the ceiling of the clock; a read for a hold.
+  // An ask that waits for a lock, for the disk, or for the clock's ceiling to rise; or a read that
+  // waits for a hold.
   struct Waiter {
     Asker asker;
     RequestHead head;
@@ -81,8 +85,8 @@ class Replica final : public Part {
     Instant since;
   };
   struct Line {
-    std::vector<Waiter> waiters{};  // the lowest ballot first
-    std::vector<Waiter> reads{};    // before them
+    std::vector<Waiter> waiters{};  // The asks are sorted, with the lowest ballot first.
+    std::vector<Waiter> reads{};    // The reads are served before the asks.
     Deadlines::Handle timer = 0;
   };
   struct Store {
@@ -92,37 +96,40 @@ class Replica final : public Part {
     uint64_t version;
     bool is_weak;
   };
-  // The stores of one batch.
+  // The stores of one batch, while they are on their way to the disk.
   struct Stores {
     Asker asker{};
     Instant since{};
     std::vector<Store> stores{};
-    std::vector<std::string> changes{};  // one for each store, if the journal was open
+    // Each store has its entry for the journal here, if the journal was open when it began.
+    std::vector<std::string> changes{};
     size_t bytes = 0;
-    Permit arrival{};  // for the memory of a large record
-    Permit queue{};    // for its place in the queue of the disk
+    Permit arrival{};  // This permit covers the memory of a large record.
+    Permit queue{};    // This permit gives a large record its place in the disk's queue.
   };
 
   uint64_t flush_for(const Entry& entry) const {
     return node::flush_for(*cluster_.view, entry.head, entry.key, runtime_.config.rules);
   }
   void serve(const Asker& asker, std::string_view entries, uint64_t cookie);
-  // Up to the first one that is malformed.
+  // Fills `entries_`. It stops at the first malformed entry.
   void parse(NodeId from, std::string_view entries);
-  // Answers at once unless the entry goes on to storage, or waits.
+  // Serves a read or an ask. It adds the answer at once, unless the entry goes on to storage or has
+  // to wait.
   void read(const Asker& asker, const Entry& entry, Answers& answers);
   void ask(const Asker& asker, const Entry& entry, uint32_t partition, Answers& answers);
   ReplyHead::Status check(const Asker& asker, const Entry& entry) const;
   void store(const Entry& entry, Stores& stores, storage::MergeRecords& merges, Answers& answers);
   ReplyHead::Status check_store(const Entry& entry, const storage::RecordView& record,
                                 const Store& store, uint64_t epoch);
-  // It may have been purged here since it was read elsewhere.
+  // Returns true if the record of a repair may have been purged here since it was read from other
+  // owners, whose purge fences were at `closed`.
   bool may_be_purged(uint32_t partition, uint64_t closed, const storage::RecordView& record) const;
   bool keeps_hold(Promises::KeyId key, const storage::Version& ballot,
                   ReplyHead::Status status) const;
   void wait(Promises::KeyId key, const Asker& asker, const Entry& entry, Instant until);
   void release(Promises::KeyId key, const storage::Version& ballot);
-  // The asks that wait for the key are judged anew.
+  // Serves the asks and reads that wait for the key again. Some may go on waiting.
   void wake(Promises::KeyId key);
   void sweep_later();
   void retry(const std::vector<Waiter>& waiters);
@@ -142,15 +149,16 @@ class Replica final : public Part {
   Journal journal_;
   Reader reader_;
   std::map<Promises::KeyId, Line> lines_;
-  std::vector<Entry> entries_;             // of the batch that is being served
-  std::vector<Promises::KeyId> released_;  // by it
+  std::vector<Entry> entries_;  // These are the entries of the batch that is being served.
+  // That batch has released these keys, whose waiters are woken at its end.
+  std::vector<Promises::KeyId> released_;
   std::vector<Waiter> above_ceiling_;
-  size_t waiting_bytes_ = 0;  // of all waiters
+  size_t waiting_bytes_ = 0;  // All waiters together take so much memory.
   bool is_sweep_due_ = false;
   SlotTable<Stores, 32, Runtime::kCookieBits> storing_;
   size_t storing_keys_ = 0;
   size_t storing_bytes_ = 0;
-  std::array<uint32_t, 4096> writes_{};  // partitions beyond that share a counter
+  std::array<uint32_t, 4096> writes_{};  // Partitions share these counters, by their remainder.
 };
 
 }  // namespace torc::node
