@@ -1,4 +1,5 @@
-// Command: a request on keys, while the coordinator has it. Plain values.
+// Command: a request on keys for as long as the coordinator works on it, and the Outcome that comes
+// of it. Plain values.
 #pragma once
 
 #include <memory>
@@ -12,44 +13,51 @@
 
 namespace torc::node {
 
-// Makes the living owners of a key equal. Answered with 1 if any was written to, else 0.
+// Makes the records of a key equal at all its living owners. The answer is 1 if any owner was
+// written to, and otherwise 0.
 struct HealRequest {
   std::string key;
-  NodeId member{};  // it must be among them, as long as it is an owner; zero: nobody must
-  std::vector<NodeId> left_out{};  // owners that are not asked
+  // The heal fails unless this member answers, as long as it is an owner. Zero names no member.
+  NodeId member{};
+  std::vector<NodeId> left_out{};  // These owners are not asked.
 };
 
-// Stores a decision on a transaction, unless one is there. Answered with a Verdict.
+// Stores the decision on a transaction, unless one is stored already. The answer is a Verdict.
 struct DecideRequest {
   enum Verdict : uint8_t { kAborted, kCommitted, kForgotten };
 
   std::string key;
   bool commits = false;
-  std::string keys{};  // of a transaction that has stored no list; it commits unless it is fenced
+  // A transaction that has stored no list of its keys passes the list here. It then commits, unless
+  // a fencing write on its decision has come first.
+  std::string keys{};
 };
 
-// Answered with 1 if the key has an intent of this decision, which then stays, or its proof. Else
-// with 0, and none will be on a majority.
+// Asks whether a key has an intent of this decision. The answer is 1 if the key has the intent,
+// which then stays, or a proof of its commit. Otherwise it is 0, and no such intent can reach a
+// majority any more.
 struct ProbeRequest {
   std::string key;
   std::string decision;
 };
 
-// Another thread may run it.
+// A transaction's request is shared, since another thread may run it.
 struct SharedTransaction {
   std::shared_ptr<TransactionRequest> request;
   Level level = request->level;
-  std::string key{};  // none
+  std::string key{};  // This stays empty. It exists so that every kind of request has a `key`.
 };
 
 struct Command {
-  // A RecordRequest that is a write which changes nothing, and so ends a lock with its proofs.
+  // A rewrite is a RecordRequest that runs as a write which changes nothing. It stores the key's
+  // record again, without its intent and its proofs.
   enum class Rewrite : uint8_t {
     kNone,
-    kUnlessAgreed,  // it stores unless a majority holds the record
-    kFence,         // it stores in any case, so that no earlier ballot can yet win
+    kUnlessAgreed,  // The record is stored unless a majority has it already.
+    kFence,         // A fencing write stores in any case, so that no earlier ballot can still win.
   };
-  // With which others it may run. Each error that may not be its own takes it one step down.
+  // Sharing tells with which other commands a command may run in one batch. Each error that may
+  // have been caused by another command takes it one step towards kNone.
   enum class Sharing : uint8_t { kNone, kSameKeys, kAny };
 
   RequestId id = 0;
@@ -59,13 +67,14 @@ struct Command {
       request;
   Rewrite rewrite = Rewrite::kNone;
   Sharing sharing = Sharing::kSameKeys;
-  bool is_answered = false;  // one that has timed out stays, since a store of it may yet count
-  bool has_joined = false;   // its batch, after that has asked
+  // A command that has timed out stays in its batch, since its store may still take effect.
+  bool is_answered = false;
+  bool has_joined = false;  // The command has joined its batch after the ask.
   // A batch that is first in the key's queue waits for this rewrite, so it does not enter the
   // queue.
   bool is_write_back = false;
-  uint32_t place = 0;  // in its pipeline
-  uint32_t row = 0;    // of its key in its batch
+  uint32_t place = 0;  // This is the command's index in its pipeline.
+  uint32_t row = 0;    // This is the row of the command's key in its batch.
 
   template <typename Kind>
   const Kind* as() const {
@@ -74,7 +83,7 @@ struct Command {
   const TransactionRequest* transaction() const {
     return as<SharedTransaction>() != nullptr ? as<SharedTransaction>()->request.get() : nullptr;
   }
-  // Null if it has none.
+  // Returns null if the request has no steps.
   const pb::StepList* steps() const {
     if (const auto* const single = as<StepsRequest>()) return &single->command;
     return transaction() != nullptr ? &transaction()->command : nullptr;
@@ -97,18 +106,20 @@ struct Command {
         },
         request);
   }
-  // As in PutRequest.
+  // Returns PutRequest::kept_flush, or UINT64_MAX for a request that has no such field.
   uint64_t kept_flush() const {
     if (const auto* const put = as<PutRequest>()) return put->kept_flush;
     const auto* const causal = as<CausalPutRequest>();
     return causal != nullptr ? causal->kept_flush : UINT64_MAX;
   }
-  // It writes the same whatever the key holds, unless that is causal or an intent.
+  // Returns true if the command writes the same whatever the key's record is, unless that is causal
+  // or an intent.
   bool is_unconditional() const {
     const auto* const put = as<PutRequest>();
     return put != nullptr && !put->written_at_ms && !put->kept_under;
   }
-  // And its answer is the same, too.
+  // Returns true if the command is unconditional, and its answer does not depend on the record
+  // either.
   bool is_blind() const { return is_unconditional() && !as<PutRequest>()->tombstone; }
 };
 
@@ -124,7 +135,8 @@ inline Command deletion(std::string key, Level level = {}) {
   return {.request = PutRequest{std::move(key), {}, true, {}, {}, level}};
 }
 
-// Takes its request. REQUIRES: that is a client's.
+// Returns the reply that gives a command back to its session, and moves the request into it.
+// REQUIRES: the request is a client's.
 inline ReturnedReply returned(Command& command) {
   return std::visit(
       []<typename Kind>(Kind& asked) {
@@ -138,14 +150,15 @@ inline ReturnedReply returned(Command& command) {
       command.request);
 }
 
-// What has come of a command.
+// The result of running a command.
 struct Outcome {
-  std::optional<Reply> reply{};             // none: it goes back to whoever has sent it
-  bool needs_keys = false;                  // or goes on as a transaction
-  std::shared_ptr<pb::KeyEvents> events{};  // keyspace notifications, which leave with it
+  std::optional<Reply> reply{};  // Without a reply, the command goes back to its sender.
+  bool needs_keys = false;  // The command needs more keys, so it goes on as a transaction instead.
+  // These keyspace notifications are published when the command is answered.
+  std::shared_ptr<pb::KeyEvents> events{};
 
   bool is_large() const { return reply && std::holds_alternative<LargeReply>(*reply); }
-  // It has not happened yet, and will later.
+  // Returns true if the command has not taken effect, and has to run again later.
   bool is_obstructed() const { return !reply || is_large(); }
 };
 

@@ -1,4 +1,4 @@
-// CoordinatorContext: what the parts of this room share.
+// CoordinatorContext: the state and the services that the classes of this folder share.
 #pragma once
 
 #include <cstdint>
@@ -29,7 +29,8 @@ struct CoordinatorContext {
     Rounds* rounds;
     Row* row;
   };
-  // Of a transaction: none if it is aborted. Only a commit of format 3 has a text that counts.
+  // The decision on a transaction is empty for an abort. The text of a commit matters only in
+  // storage format 3.
   using Decision = std::optional<std::string>;
 
   Runtime& runtime;
@@ -42,20 +43,24 @@ struct CoordinatorContext {
   Redialer& redialer;
   StandIns& stand_ins;
   MissedWrites& missed;
-  // Runs a command of this room's own; `then` follows later.
+  // Runs a command that the coordinator itself has made. `then` is called later, never from within
+  // this call.
   std::function<void(Command&&, InnerRequests::Then then)> run;
 
-  // As ReceiverCount in values/keyspace.h. The Node sets it.
+  // This is the ReceiverCount of values/keyspace.h. The Node sets it.
   std::function<int64_t(const pb::Publication&)> count_receivers{};
 
   Scheduler scheduler{};
-  // By RoundId. These begin at random, so that a reply from before a restart matches none.
+  // The open rows are found by their RoundId. The ids begin at a random number, so that a reply
+  // from before a restart matches no row.
   SlotTable<OpenRow, 20, 63> open_rows{runtime.env.random()};
   std::vector<Rounds*> piggybacked{};  // These wait in Rounds::await_other_store().
-  uint32_t doubts = 0;                 // changes when this daemon's disk counts no more, or again
-  size_t transaction_bytes = 0;        // of the records that transactions have read
-  size_t transaction_keys = 0;         // of the large ones
-  std::map<std::string, Decision> decisions{};  // some that are known, by their key
+  // This changes whenever the answers of this daemon's disk stop counting, or count again.
+  uint32_t doubts = 0;
+  size_t transaction_bytes = 0;  // The running transactions have read so many bytes of records.
+  size_t transaction_keys = 0;   // The large ones among them have so many keys.
+  // This caches some of the known decisions, by the key under which they are stored.
+  std::map<std::string, Decision> decisions{};
   std::shared_ptr<PageCache> page_cache =
       std::make_shared<PageCache>(runtime.config.page_cache_bytes);
 

@@ -24,13 +24,15 @@ namespace {
 using Mode = Batch::Mode;
 using Sharing = Command::Sharing;
 
-constexpr size_t kCommandsMax = 1024;  // on one key
-// Of transactions that run together. The more keys, the likelier one of them makes all wait. Those
-// that would wait for each other anyway can have more.
+constexpr size_t kCommandsMax = 1024;  // A batch on one key gathers at most so many commands.
+// These limit the transactions that run together. The more keys they have, the likelier it is that
+// one key makes all of them wait. Transactions that would wait for each other anyway may have
+// kRelatedKeysMax keys.
 constexpr size_t kTransactionsMax = 256;
 constexpr size_t kSharedKeysMax = 48;
 constexpr size_t kRelatedKeysMax = 1024;
-// That transactions read at one time. Each brings a value of up to kSmallBytesMax.
+// All transactions together read about so many keys at a time. Each key brings a value of up to
+// kSmallBytesMax.
 constexpr size_t kTransactionKeysMax = 4 * Rounds::kOpenMax;
 
 bool runs_script(const Batch& batch) {
@@ -38,8 +40,8 @@ bool runs_script(const Batch& batch) {
                              [](const Command& command) { return has_script(*command.steps()); });
 }
 
-// Transactions have queues of their own, and so do writes that wait for more than a majority:
-// neither is to hold up the others. Never 0.
+// Returns the name of a key's queue, which is never 0. Transactions have queues of their own, and
+// so do writes that wait for more than a majority, so that neither delays the other writes.
 uint64_t queue_of(std::string_view key, bool is_transaction, bool is_strict) {
   return KeyHash()(key) >> 2 | uint64_t{is_transaction ? 1u : is_strict ? 2u : 3u} << 62;
 }
@@ -124,7 +126,7 @@ size_t Coordinator::count_alike(std::span<const Command> commands) const {
   const Command& first = commands.front();
   const Level level = first.level();
   const bool only_reads = mode_of(first) == Mode::kRead;
-  // Below a majority only the commands on one key keep their order.
+  // At a level below a majority, only the commands on one key keep their order.
   const bool is_unordered = is_weak(level, *cluster_.view) || !runtime_.keeps(Rule::kHoldAll);
   std::set<std::string_view> keys;
   size_t named = 0;
@@ -148,7 +150,8 @@ bool Coordinator::admit(Command& command) {
     return false;
   }
   if (auto* const heal = std::get_if<HealRequest>(&command.request)) {
-    // They serve no reads, for as long as it takes an operator to decide.
+    // A heal leaves out the members whose disk is in doubt, since they serve no reads until an
+    // operator has decided.
     for (const NodeId doubtful : health_.doubtful_members) {
       if (doubtful != heal->member) heal->left_out.push_back(doubtful);
     }
@@ -241,13 +244,13 @@ void Coordinator::enter_queues(Batch& batch, const Batch* ahead) {
   }
   const Level level = commands.front().level();
   const bool is_strict = exceeds_majority(level, *cluster_.view);
-  std::vector<uint32_t> firsts;  // the first command of each row
+  std::vector<uint32_t> firsts;  // This has the index of each row's first command.
   firsts.reserve(commands.size());
   for (uint32_t i = 0; i < commands.size(); ++i) {
     Command& command = commands[i];
     if (!is_strict && level != Level()) command.set_level({});
     const uint64_t name = queue_of(command.key(), false, is_strict);
-    // A pipeline waits for no key but its first, and then for that alone.
+    // A pipeline may wait only for its first key. If it has to, it is cut before its next key.
     const auto queue = i == 0 ? queues_.end() : queues_.find(name);
     if (i == 0 || (queue == queues_.end() && batch.behind == 0)) {
       command.row = static_cast<uint32_t>(firsts.size());
@@ -285,7 +288,8 @@ void Coordinator::leave_queue(Batch& batch, size_t index) {
   } else if (queue.waiting.empty()) {
     queues_.erase(at);
   } else {
-    // Else they would have no time left for their own turn.
+    // The commands that have waited behind a long run get more time, or they would have none left
+    // for their own turn.
     if (const Instant until = batch.runs_long_until(); until > runtime_.now.at) {
       for (Batch* const waiting : queue.waiting) {
         for (Command& command : waiting->commands)
@@ -310,7 +314,8 @@ Instant Coordinator::runs_long_before(const Batch& batch) const {
   for (std::vector<const Batch*> open{&batch}; !open.empty();) {
     const Batch& waiting = *open.back();
     open.pop_back();
-    // Then it is held back, by large transactions.
+    // A batch that waits although it is the first in its queues was deferred, and large
+    // transactions are the cause.
     if (waiting.behind == 0 && context_.transaction_keys != 0)
       return runtime_.now.at + request_timeout(*context_.cluster.view);
     for (const uint64_t name : waiting.queues) {
@@ -334,7 +339,7 @@ void Coordinator::gather(Batch& batch) {
   }
 }
 
-// False: the two cannot run together.
+// Moves the commands of `other` into `batch`. Returns false if the two cannot run together.
 bool Coordinator::take_over(Batch& batch, Batch& other) {
   const Command& first = batch.commands.front();
   const Command& next = other.commands.front();
@@ -350,7 +355,8 @@ bool Coordinator::take_over(Batch& batch, Batch& other) {
     };
     const bool is_stranger = batch.has_strangers || other.behind == 0;
     const bool has_same_keys = keys == batch.queues.size() && keys == other.queues.size();
-    // A slow script is to hold up only its own keys.
+    // A script shares no batch with unrelated transactions, so that a slow one delays only its own
+    // keys.
     if (size > kTransactionsMax || keys > (is_stranger ? kSharedKeysMax : kRelatedKeysMax) ||
         (sharing == Sharing::kSameKeys && !has_same_keys) ||
         !std::ranges::all_of(other.queues, is_next_in) ||
@@ -379,7 +385,8 @@ void Coordinator::make_ready(Batch& batch) {
   start_soon();
 }
 
-// At the end of the turn, so that all its commands can join.
+// Batches start at the end of the event loop's turn, so that all commands of the turn can join
+// them.
 void Coordinator::start_soon() {
   if (!ready_.empty() && !std::exchange(is_start_due_, true))
     runtime_.deadlines.set(runtime_.now.at, *this, 0);
@@ -398,7 +405,7 @@ void Coordinator::on_deadline(uint64_t /*cookie*/) {
     }
     gather(batch);
     if (batch.is_transaction()) {
-      // Small ones share a decision.
+      // Small transactions that are ready together share one batch, and so one decision.
       for (Batch* const other :
            std::span(ready).subspan(i + 1) | std::views::take(kSharedKeysMax)) {
         if (!batch.queues.empty() && other->is_transaction() && !other->queues.empty() &&
@@ -431,7 +438,7 @@ bool Coordinator::is_crowded() const {
 bool Coordinator::follow_up() {
   const bool has_run = context_.scheduler.run();
   if (ended_.empty()) return has_run;
-  // One may have given up before its turn.
+  // A batch may have ended before it was started, and so may still be in these lists.
   for (auto* const list : {&ready_, &held_back_})
     std::erase_if(*list, std::mem_fn(&Batch::has_begun));
   for (Batch* const batch : ended_) {

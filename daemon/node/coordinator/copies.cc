@@ -10,7 +10,7 @@ namespace torc::node {
 
 bool Copies::add(uint32_t owner, std::string_view record, size_t bytes) {
   if (record.size() > bytes) return false;
-  // A version has one value, so the heads tell.
+  // Equal heads mean equal records, since a version has only one value.
   Copy* same = std::ranges::find_if(copies_, [&](const Copy& copy) {
     return copy.bytes == bytes &&
            (record.starts_with(copy.record) || copy.record.starts_with(record));

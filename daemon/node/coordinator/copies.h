@@ -1,5 +1,5 @@
-// Copies: the different records that the owners of a key have sent in one round, and who holds
-// which. An owner may have sent only the head of its record. Pure.
+// Copies: the different records that the owners of a key have sent in one round, and which owners
+// have each of them. An owner may have sent only the head of its record. Pure.
 #pragma once
 
 #include <absl/container/inlined_vector.h>
@@ -16,10 +16,10 @@
 namespace torc::node {
 
 struct Copy {
-  std::string record{};  // or its head; empty: absent
-  size_t bytes = 0;      // of the whole
+  std::string record{};  // This may be only the record's head. It is empty if the key is absent.
+  size_t bytes = 0;      // This is the size of the whole record.
   ReplicaSet holders = 0;
-  ReplicaSet sources = 0;  // have its value
+  ReplicaSet sources = 0;  // The value can be fetched from these owners.
 
   bool is_whole() const { return record.size() == bytes; }
   storage::RecordView view() const { return *storage::RecordView::parse(record); }
@@ -31,26 +31,27 @@ class Copies {
     copies_.clear();
     joined_.reset();
   }
-  // False: it is malformed.
+  // Adds an owner's record, or its head, of `bytes` in all. Returns false if it is malformed.
   bool add(uint32_t owner, std::string_view record, size_t bytes);
 
-  // Those that have no record, or only a log of updates.
+  // Returns the owners that have no record, or only a log of causal updates.
   ReplicaSet absent() const;
 
-  // The newest that is no weak write, if it has a lock; else null. Also null if a majority has weak
-  // writes, which that lock would have kept out.
+  // Returns the newest copy that is not a weak write, if that copy is an intent, and otherwise
+  // null. It also returns null if a majority has weak writes, which that intent would have kept
+  // out.
   Copy* locked_under_weak(const Quorum& majority);
 
-  // Both are valid until the next call.
-  // Null if the quorum holds none.
+  // Returns the copy that a quorum of the owners has, or null if there is none. The result of this
+  // function and of newest() is valid until the next call.
   Copy* held_by(const Quorum& quorum);
-  // The join of those that any of `owners` holds. REQUIRES: there is one.
+  // Returns the join of the copies that any of `owners` has. REQUIRES: there is such a copy.
   Copy& newest(ReplicaSet owners, bool prefers_bytes = true);
 
  private:
   absl::InlinedVector<Copy, 1> copies_;
-  std::unique_ptr<Copy>
-      joined_;  // of logs of updates or of an older format, which no owner may hold
+  // The join of causal logs, or of records of an older format, may be a record that no owner has.
+  std::unique_ptr<Copy> joined_;
 };
 
 }  // namespace torc::node

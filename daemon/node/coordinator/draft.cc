@@ -20,10 +20,11 @@ namespace {
 
 using storage::RecordView;
 
-// A write after a WATCH can have a ballot this much before it: a daemon that restarts skips 4 s.
+// A write that comes after a WATCH can have a ballot that is up to this much earlier than the
+// WATCH, since the clock of a daemon that restarts skips 4 s.
 constexpr uint64_t kClockLag = storage::Hlc::from_ms(10'000);
 
-// What commands see as the value of a causal key.
+// Returns what commands see as the value of a causal key.
 std::string siblings_of(const RecordView& record) {
   storage::CausalValue shown{.siblings = storage::CausalValue::parse(record.causal)->current()};
   for (const auto& sibling : shown.siblings) storage::cover(shown.seen, sibling.version);
@@ -34,7 +35,8 @@ Outcome wrong_type(bool is_causal) {
   return {ErrorReply{ErrorReply::kWrongType, wrong_type_text(is_causal)}};
 }
 
-// Of a backdated write with NX. A write of its very time is its own first try.
+// Returns what keeps a backdated write with NX out, or null if nothing does. A write of exactly the
+// same time is taken for this write's own first try.
 const char* obstacle_of(bool exists, uint64_t last_made, uint64_t made) {
   if (last_made == made) return nullptr;
   return exists ? "EXISTS" : last_made > made ? "DELETED" : nullptr;
@@ -61,7 +63,8 @@ Keyspace run_steps(const pb::StepList& command, std::span<Key> keys, uint64_t pa
   keyspace.count_receivers = run.count_receivers;
   keyspace.notified.classes = run.notified.classes;
   if (effort.waiter != nullptr) {
-    // What is lacking outside of steps cannot be waited for, so the run is void already.
+    // The run cannot wait for pages that were found lacking outside of steps, so it is void
+    // already.
     if (effort.pages.lacks()) return keyspace;
     keyspace.waiter = effort.waiter;
     for (Key& key : keys) key.former_type = key.type();
@@ -116,7 +119,8 @@ Draft::Draft(KeyRun& key, Effort& effort, Run& run)
       has_value_(key.base.is_whole()),
       is_causal_(record_.has_siblings()),
       must_store_(key.must_store),
-      // Else two checkpoints of different roots could write the same pages, and the first yet win.
+      // A checkpoint needs a root that a majority has. Otherwise two checkpoints of different roots
+      // could write the same pages, and the first root could still win.
       may_checkpoint_(key.ballot && (key.is_agreed || !run.rules.keeps(Rule::kCheckpointAgreed))) {
   assert(record_.lock.empty());
   key.record.clear();
@@ -135,7 +139,7 @@ Draft::Draft(KeyRun& key, Effort& effort, Run& run)
   key.has_expired = may_end && record_.tombstone && !is_causal_;
   key.has_lost_fields = key.has_expired && ends_with_fields;
   if (!storage::is_key(record_)) key.alive_until = 0;
-  // An owner whose time is ahead has shed it, and another may yet have the bytes.
+  // An owner whose time is ahead has shed the value's bytes, and another owner may still have them.
   if (record_.is_shed) run.need = Run::Need::kTime;
 }
 
@@ -143,7 +147,8 @@ Outcome Draft::run(const Command& command) {
   if (command.as<RecordRequest>() != nullptr) {
     if (command.rewrite != Command::Rewrite::kNone) {
       must_store_ |= key_.had_lock || command.rewrite == Command::Rewrite::kFence;
-      if (record_.type == ValueType::kHash) need_value();  // its head tells of no fields
+      // The head of a hash does not tell whether any of its fields have expired.
+      if (record_.type == ValueType::kHash) need_value();
       checkpoint();
       end_fields();
       apply_dead_log();
@@ -242,11 +247,12 @@ Key Draft::key() {
 
 void Draft::intend(Key changed) {
   assert(has_value_ && key_.ballot);
-  const std::string kept = std::move(value_);  // after a checkpoint
+  // This is the root of a checkpoint, if there was one.
+  const std::string kept = std::move(value_);
   const std::string log_before = log_.encode(key_.ballot, false);
   RecordView before = record_;
   if (!kept.empty()) before.value = kept;
-  // After an abort, its end is still to be notified.
+  // The old state keeps the expired value, so that its expiry is still notified after an abort.
   if (key_.notifies_end() && record_.causal.empty() && !key_.base.view().is_shed)
     before = key_.base.view();
   const std::string causal_before(record_.causal);
@@ -276,7 +282,8 @@ void Draft::make_intent(const RecordView* before) {
   key_.needs_checkpoint = needs_checkpoint();
 }
 
-// The log of a commit has its ballot as the base, also when it is deleted.
+// The key log of a commit has the transaction's ballot as its base, so a commit is recognized even
+// after its record is deleted.
 Outcome Draft::decide(const DecideRequest& request) {
   need_value();
   if (run_.need != Run::Need::kNothing) return {};
@@ -342,7 +349,8 @@ void Draft::set(KeyState state) {
   set(value_, state.expires_at_ms, state.type);
 }
 
-// The end of a value is written down: else a renewal that one owner holds could bring it back.
+// Removes a value that has expired, and has that removal stored. Otherwise a renewal that only one
+// owner has could bring the value back.
 void Draft::expire() {
   if (record_.expiry_ms == 0 || record_.expiry_ms > key_.past_ms) return;
   if (is_causal_ &&
@@ -359,7 +367,8 @@ void Draft::expire() {
   must_store_ |= run_.rules.keeps(Rule::kEndIsWritten);
 }
 
-// So is the end of a field, always: no floor of an owner knows of it.
+// Removes the expired fields of a hash. Their end must always be stored, since the owners' expiry
+// floors do not cover fields.
 void Draft::end_fields() {
   const storage::tree::Lifetimes lifetimes = storage::lifetimes_of(record_);
   if (lifetimes.count == 0 || !has_value_) return;
@@ -400,7 +409,8 @@ void Draft::notify(std::string_view event) {
 }
 
 void Draft::notify_put(const PutRequest& request, bool existed) {
-  if (request.kept_under) return;  // it may have been notified when it was made
+  // A write that was handed over may have been notified when it was made.
+  if (request.kept_under) return;
   if (record_.tombstone) {
     if (existed) notify(request.tombstone ? "del" : "expired");
     return;
@@ -412,8 +422,9 @@ void Draft::notify_put(const PutRequest& request, bool existed) {
   }
 }
 
-// All commands of a batch wait at the same time, so a read can count as the first, unless it
-// has a place in a pipeline, or is to tell what stays.
+// All commands of a batch are concurrent, so a read may count as the first and see the base. That
+// does not apply to a later command of a pipeline, or to a rewrite, which must report the record
+// that stays.
 Outcome Draft::get(const Command& command) {
   if ((command.place == 0 && command.rewrite == Command::Rewrite::kNone) || !key_.has_effect)
     return get(command, key_.base);
@@ -444,7 +455,8 @@ Outcome Draft::put(const PutRequest& request) {
   uint64_t made = key_.ballot.hlc;
   if (request.kept_under) {
     made = request.kept_under->hlc;
-    // Nobody knows any more whether the key was deleted since (repair/handoff.h).
+    // The key's history is purged beyond the time of this write, so it is unknown whether the key
+    // was deleted since (repair/handoff.h).
     if (log_.made == 0 && made <= log_.forgotten) {
       if (!request.written_at_ms) return {reply};
       if (run_.may_be_out) return {ErrorReply{ErrorReply::kUnavailable, "this daemon may be out"}};
@@ -457,7 +469,7 @@ Outcome Draft::put(const PutRequest& request) {
   if ((request.kept_under || request.written_at_ms) && log_.made >= made) return {reply};
   if (!request.tombstone && run_.admission != Admission::kAll) return {disk_full_error()};
   if (request.expires_in_ms > 0 && !run_.begin_ms) run_.need = Run::Need::kTime;
-  // The deletion of nothing is stored, too: an older write may yet be handed over.
+  // The deletion of an absent key is stored too, since an older write may still be handed over.
   note_write(!request.tombstone || reply.existed, made);
   if (request.tombstone) {
     remove();
@@ -469,7 +481,7 @@ Outcome Draft::put(const PutRequest& request) {
         ValueType::kString);
     expire();
   }
-  // A weak write has read nothing.
+  // A weak write has not read the key, so it assumes that the key existed.
   if (run_.notified.classes != 0) notify_put(request, reply.existed || run_.is_weak);
   return {reply};
 }
@@ -526,14 +538,16 @@ void Draft::replace_siblings(std::string_view siblings) {
   set_causal(std::move(causal));
 }
 
-// Its values go when a majority holds this record; only then can the key be purged.
+// Applies the log of a deleted causal key. The values in the log go once a majority has this
+// record, and only then can the key be purged.
 void Draft::apply_dead_log() {
   if (is_causal_ || !storage::logs_a_value(key_.base.view())) return;
   set_causal(take_causal());
   must_store_ = true;
 }
 
-// The log is trimmed up to there by the next write that finds this record with a majority.
+// Raises the horizon of a causal key. The next write that finds this record at a majority trims the
+// log up to the horizon.
 void Draft::raise_horizon() {
   storage::CausalValue causal = take_causal();
   causal.horizon = std::max(causal.horizon, key_.closed_by_all);

@@ -10,29 +10,34 @@
 namespace torc::node {
 namespace {
 
-// A run needs no permit for so many bytes.
+// A run needs no permit for up to so many bytes.
 constexpr size_t kFreeBytes = 256 << 10;
-// Nor does a script for so many, in its first turn or with a place, since these are few at a time.
+// A script may use so many bytes without a permit for them while it is in its first turn or has a
+// place, since only a few scripts are in either state at a time.
 constexpr size_t kSmallScriptBytes = 4 << 20;
-// The permit that keeps first turns few. Else all of a crowd's scripts would have theirs, and hold
-// its memory, before the first that finds no place is dropped.
+// A script takes a permit of this size for its first turn, which keeps such turns few. Otherwise
+// all scripts of a crowd would have their first turn, and keep its memory, before the first one
+// that finds no place is dropped.
 constexpr size_t kFirstTurnBytes = 1 << 20;
-// More at once would displace what other commands need from the cache.
+// More pages than this are not cached at once, since they would displace what other commands need.
 constexpr size_t kCachedPagesMax = 2048;
 constexpr size_t kCopiedBytesAtOnce = 4 << 20;
-// Only pages of large elements, each named on its own, get beyond the other limits.
+// Only pages of large elements that are each named on their own can get past the other limits and
+// reach this one.
 constexpr size_t kFetchedBytesMax = kRangeBytesMax + (64 << 20);
-// From so many bytes of pages on, work is large.
+// Work that has moved so many bytes of pages counts as large, and its deadline is extended.
 constexpr size_t kLargeWorkBytes = 1 << 20;
-// Likewise after so many waits for a page or a record, or a job of this length.
+// Work also counts as large after so many waits for a page or a record, or after a job that has
+// taken kLongJobTime.
 constexpr size_t kQuickFetchesMax = 128;
 constexpr Duration kLongJobTime = std::chrono::seconds(1);
-// Then a run goes to another thread, where it can wait for pages.
+// After so many void runs, a run moves to another thread, where it can wait for pages.
 constexpr uint32_t kVoidRunsMax = 8;
-// For records and answers. A run holds its locks meanwhile, and uses none of a script's time.
+// A run may wait this long for records and answers. The wait needs a limit of its own, since the
+// run keeps its locks meanwhile, and uses none of a script's time.
 constexpr std::chrono::seconds kWaitingTimeMax{30};
 
-// The record of a single key has a permit of its own.
+// Only intents count here, since the record of a write on a single key has a permit of its own.
 bool has_large_intents(const Run& run) {
   size_t bytes = 0;
   for (const KeyRun& key : run.keys) bytes += key.is_intent ? key.record.size() : 0;
@@ -45,7 +50,8 @@ Execution::~Execution() {
   Runtime& runtime = context_.runtime;
   runtime.jobs.cancel(job_);
   if (long_run_ == nullptr) return;
-  // On its thread, since it may have much to free. But not from here: the Node may be ending.
+  // The run is dropped on another thread, since it may have much to free. The job is started from a
+  // timer and not from here, since the Node may be shutting down.
   runtime.inner.at(runtime.now.at, [&runtime, run = long_run_, has_script = has_script_] {
     runtime.jobs.run(has_script, [run] { run->drop(); }, [](bool) {});
   });
@@ -65,7 +71,8 @@ Task<Execution::End> Execution::go() {
   Pages changed = pages_.take_changes();
   const bool caches = changed.size() <= kCachedPagesMax;
   co_await store(std::move(changed), caches, run_.admission != Admission::kAll);
-  // Behind the other stores, since a checkpoint of this run may have made pages of the source.
+  // Trees are copied after the other stores, since a checkpoint of this run may have made pages of
+  // the source.
   for (PageSet::TreeCopy& tree : pages_.take_copies()) co_await copy(std::move(tree));
   if (end_ == End::kDone && has_large_intents(run_)) run_.memory = std::move(memory_);
   co_return end_;
@@ -90,7 +97,8 @@ Task<> Execution::run_until_complete() {
   place_ = {};
   if (end_ != End::kDone || run_.need != Run::Need::kNothing || run_.error || !has_script_)
     co_return;
-  // A small script has run without a permit. It must not wait for one with all that it has made.
+  // A small script has run without a permit, and now needs one for the pages that it has made. It
+  // must not wait for the permit with all these in memory, so it begins again if there is no room.
   const size_t page_bytes = pages_.changed_bytes();
   const Semaphore& shared = semaphore_for(page_bytes);
   if (page_bytes > room_bytes() && page_bytes <= shared.limit() &&
@@ -101,8 +109,8 @@ Task<> Execution::run_until_complete() {
   co_await reserve(page_bytes);
 }
 
-// The wait can take seconds for each run that is ahead. With its permit or a script's place, the
-// run would hold up smaller work for all that time.
+// The wait can take seconds for each run that is ahead. If the run kept its permit or its script's
+// place, it would block smaller work for all that time.
 Task<> Execution::queue_as_oversized() {
   end_ = End::kDone;
   if (long_run_ != nullptr) {
@@ -120,7 +128,8 @@ Task<> Execution::queue_as_oversized() {
 Instant Execution::extended_until() const {
   const bool is_running = job_ != 0 && long_run_->has_begun;
   if (moved_bytes_ < kLargeWorkBytes && !is_running) return {};
-  // A run ends by its limits, a question by its own, and a permit comes when other work has ended.
+  // These waits count as progress, since each of them ends: a run by its limits, a question by its
+  // own deadline, and the wait for a permit when other work ends.
   const bool is_going_on =
       job_ != 0 || awaits_answer_ || memory_.is_waiting() || place_.is_waiting();
   return (is_going_on ? context_.runtime.now.at : moved_at_) +
@@ -133,7 +142,8 @@ Task<> Execution::run_on_thread(bool may_repeat) {
   using Wish = LongRun::Wish;
   const Semaphore& places = context_.runtime.permits.scripts;
   if (lacks_place()) {
-    for (KeyRun& key : run_.keys) std::string().swap(key.record);  // of the void run
+    // The records that the void run has made are freed before the wait.
+    for (KeyRun& key : run_.keys) std::string().swap(key.record);
     co_await reserve(kFirstTurnBytes);
     if (end_ != End::kDone) co_return;
   }
@@ -142,12 +152,12 @@ Task<> Execution::run_on_thread(bool may_repeat) {
   long_run_->room_bytes = std::max(room_bytes(), has_script_ ? kSmallScriptBytes : 0);
   co_await run_job(&LongRun::resume);
   while (end_ == End::kDone && long_run_->wish != Wish::kNothing) {
-    // The first turn needs no place, so a short script never waits for long ones to end.
+    // A script's first turn needs no place, so a short script never waits for long ones to end.
     if (lacks_place()) {
       const bool must_begin_again = !places.has_room(1, connection_);
       const bool needs_place = !must_begin_again || !may_repeat || long_run_->wish != Wish::kPages;
       if (must_begin_again) co_await run_job(&LongRun::drop);
-      // It waits without a permit, so without its pages.
+      // The script waits for its place without a permit, so it must give up its pages.
       if (must_begin_again && needs_place && end_ == End::kDone)
         long_run_->pages = PageSet(context_.page_cache.get(), long_run_->run.own);
       if (needs_place && end_ == End::kDone) co_await take_place();
@@ -187,12 +197,14 @@ Task<> Execution::fulfil_wish() {
   if (wish == Wish::kReceivers)
     long_run_->receivers = context_.count_receivers(*long_run_->publication);
   if (wish != Wish::kRoom) co_return;
-  // Twice as much, as far as its semaphore has that, so that a growing run pauses only a few times.
+  // The permit is doubled as far as its semaphore allows, so that a growing run pauses only a few
+  // times.
   const size_t bytes = long_run_->pages.bytes() + long_run_->wanted_bytes;
   co_await reserve(std::max(bytes, std::min(2 * bytes, semaphore_for(bytes).limit())));
 }
 
-// The one oversized run needs none, so it never has to give up its memory to wait for one.
+// The one oversized run needs no script's place, so it never has to give up its memory to wait for
+// one.
 bool Execution::lacks_place() const {
   return has_script_ && place_.bytes() == 0 && !memory_.is_oversized();
 }
@@ -200,8 +212,8 @@ bool Execution::lacks_place() const {
 Task<> Execution::take_place() {
   Semaphore& places = context_.runtime.permits.scripts;
   const bool has_place = places.acquire(place_, 1, connection_, [this] { signal_.raise(); });
-  // A place covers a small script, so commands can have its permit. And the script that has the
-  // place may need the memory of one that waits.
+  // A place covers the memory of a small script, so its permit can go to commands. A script that
+  // has to wait gives up its permit too, since the script that has the place may need that memory.
   if (!has_place || memory_.bytes() <= kSmallScriptBytes) memory_ = {};
   if (has_place) co_return;
   note_progress(kLargeWorkBytes);
@@ -217,7 +229,8 @@ bool Execution::may_wait_longer() {
   return false;
 }
 
-// It waits for no lock, since the batch checks the guess under its own.
+// Reads the record of a key that a script has not named. The read waits for no lock, since the
+// batch later checks the guess under its own lock.
 Task<> Execution::read_guess() {
   if (!may_wait_longer()) co_return;
   const Instant began = context_.runtime.now.at;
@@ -237,7 +250,8 @@ Task<> Execution::read_guess() {
 }
 
 Task<> Execution::answer_question() {
-  // The answer would lack what the commands before it have written. Each then goes on alone.
+  // The cluster's answer would lack the writes of the batch's earlier commands. This error splits
+  // the batch, and each command then runs alone.
   if (!long_run_->run.outcomes.empty())
     co_return fail({ErrorReply::kUnavailable, "nothing has happened: it has to run alone"});
   if (!may_wait_longer()) co_return;
@@ -286,7 +300,8 @@ Task<> Execution::await_memory(size_t bytes) {
   }
 }
 
-// A large script may keep its permit for seconds, so it takes none that commands wait for.
+// A large script may keep its permit for seconds, so it uses a semaphore that commands do not wait
+// for.
 Semaphore& Execution::semaphore_for(size_t bytes) const {
   Permits& permits = context_.runtime.permits;
   return has_script_ && bytes > kSmallScriptBytes ? permits.script_runs : permits.runs;
@@ -316,7 +331,8 @@ Task<> Execution::copy(PageSet::TreeCopy tree) {
     const auto next = tree.walk.next(kCopiedBytesAtOnce);
     Pages pages;
     for (const storage::PageId& id : next.pages) pages.push_back({tree.from, id});
-    if (!has_large_intents(run_)) memory_ = {};  // others have a turn in between
+    // The permit is given up between two steps, so that other runs get a turn.
+    if (!has_large_intents(run_)) memory_ = {};
     pages_ = PageSet();
     co_await fetch(pages, 0, next.bytes, false);
     if (end_ != End::kDone) co_return;
@@ -342,7 +358,7 @@ Task<> Execution::fetch(Pages& pages, size_t held_bytes, size_t likely_bytes, bo
   const auto lacks = [&] {
     return end_ == End::kDone && std::ranges::contains(pages, nullptr, &PageSet::Page::bytes);
   };
-  // Any owner may have a page, and one of a majority has.
+  // The nearest owner is likely to have a page, and some owner of any majority is sure to.
   for (const Level level : {Level{Level::kOne}, Level{}}) {
     while (lacks()) {
       const size_t needed_bytes = co_await read(pages, held_bytes, level, caches);
@@ -353,7 +369,8 @@ Task<> Execution::fetch(Pages& pages, size_t held_bytes, size_t likely_bytes, bo
   if (lacks()) end_ = End::kOvertaken;
 }
 
-// An owner first sends only the head of a large page, so its size is known before it is fetched.
+// An owner first sends only the head of a large page, so the page's size is known before it is
+// fetched.
 Task<size_t> Execution::read(Pages& pages, size_t held_bytes, Level level, bool caches) {
   Rounds rounds(context_);
   rounds.terms = {.level = level, .needs_majority = false};
@@ -393,7 +410,8 @@ Task<size_t> Execution::read(Pages& pages, size_t held_bytes, Level level, bool 
   co_return needed_bytes == 0 ? 0 : std::max(needed_bytes, other_bytes() + page_bytes);
 }
 
-// Under the ballot of their root, which is above those of all earlier checkpoints.
+// Pages are stored under the ballot of their root, which is above the ballots of all earlier
+// checkpoints.
 Task<> Execution::store(Pages pages, bool caches, bool may_use_reserve) {
   Rounds rounds(context_);
   rounds.terms.may_use_reserve = may_use_reserve;
@@ -401,7 +419,8 @@ Task<> Execution::store(Pages pages, bool caches, bool may_use_reserve) {
   auto root = run_.keys.begin();
   const auto begin = [&](Row& row) {
     const PageSet::Page& page = pages[rounds.index_of(row)];
-    // They come in the order of the keys, a few times over.
+    // The pages come in the order of their keys, in a few passes, so the search goes on from the
+    // last root.
     while (root->name != page.key) {
       if (++root == run_.keys.end()) root = run_.keys.begin();
     }

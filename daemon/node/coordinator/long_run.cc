@@ -8,7 +8,7 @@
 namespace torc::node {
 namespace {
 
-// The time that this takes does not count against a script.
+// Calls the function, and keeps its time from counting against a script's limit.
 template <typename Function>
 void while_waiting(Waiter& waiter, Function function) {
   const uint64_t began = thread_time_ns != nullptr ? thread_time_ns() : 0;
@@ -73,7 +73,8 @@ int64_t LongRun::await_receivers(const pb::Publication& asked) {
 }
 
 const Reply* LongRun::await_answer(std::string_view words, Request asked) {
-  // With other answers the next run would take another way, and might never have all its keys.
+  // A repeated run gets the same answers as before. With other answers it could take another path
+  // each time, and might never have all its keys.
   if (questions_ == run.answers.size() || run.answers[questions_].words != words) {
     run.answers.resize(questions_);
     question = std::move(asked);
@@ -87,7 +88,8 @@ const Reply* LongRun::await_answer(std::string_view words, Request asked) {
 }
 
 std::string LongRun::await_record(std::string_view name, bool may_be_own, bool may_ask) {
-  // Only a read tells the size. A record that has no room is let go, and read again when it has.
+  // Only reading a record tells its size. A record for which the run has no permit is freed, and
+  // read again once the run has one.
   for (;;) {
     std::string found = find_record(name, may_be_own, may_ask);
     const size_t bytes = Footprint::kCopiesOfReadValue * found.size();

@@ -19,7 +19,9 @@ struct NotifiedKey {
   void add(uint8_t event) const { events->add_events(index << 8 | event); }
 };
 
-// The last write with an effect. An intent has no entry in the log, and an expiry ends no WATCH.
+// Returns the version of the key's last write that had an effect. Neither source is enough alone:
+// an intent leaves no entry in the log, and an expiry does not move `changed`, since it ends no
+// WATCH.
 uint64_t last_write_of(const storage::RecordView& record) {
   const KeyLog log = KeyLog::of(record);
   if (log.entries.empty()) return log.changed;
@@ -46,7 +48,7 @@ NotifiedKey add_notified(const KeyRun& key, EventClasses classes, Outcome& outco
   return added;
 }
 
-// No function of a command runs for these.
+// A plain GET runs no command function, so its miss is notified here.
 void add_misses_of_gets(std::span<const Command> commands, Run& run) {
   for (uint32_t i = 0; i < run.outcomes.size(); ++i) {
     const auto* const get = commands[i].as<RecordRequest>();
@@ -76,12 +78,14 @@ void attach_notifications(std::span<const Command> commands, Run& run) {
     if (are_transactions) {
       add_written(i, run.outcomes.front());
     } else if (run.keys.size() == 1 || !run.outcomes[i].is_obstructed()) {
-      add_written(commands[i].row, run.outcomes[i]);  // a pipeline stores no key behind such a one
+      // A pipeline stores no key of an obstructed command, or of the commands behind it.
+      add_written(commands[i].row, run.outcomes[i]);
     }
   }
   if ((run.notified.classes & kMissEvents) != 0) add_misses_of_gets(commands, run);
 
-  // Commands on a key that is not written may run again without each other.
+  // The events of a key that is not written stay with their own commands, since these may run again
+  // apart from each other.
   std::vector<NotifiedKey> read(run.keys.size());
   for (const KeyEvent& event : run.notified.events) {
     if (storage::is_internal(event.key)) continue;

@@ -1,5 +1,6 @@
-// The records that this daemon has as an owner, without a round, and on any thread. They may be out
-// of date: a key's is only a guess, and a page counts by its checksum.
+// OwnCopies: reads the records that this daemon has as an owner, without a round and from any
+// thread. They may be out of date, so a key's record serves only as a guess, and a page is accepted
+// only if its checksum matches.
 #pragma once
 
 #include <memory>
@@ -20,7 +21,7 @@ inline std::string key_of_page(const ClusterView& view, std::string_view key,
   return storage::page_key({view.partition_of(key), id.generation, std::string(key)}, id.number);
 }
 
-// Null unless the record holds that very page.
+// Returns the page's bytes, or null if the record is not exactly that page.
 inline std::shared_ptr<const std::string> page_in(std::string_view record,
                                                   const storage::PageId& id) {
   const auto found = storage::RecordView::parse(record);
@@ -37,14 +38,14 @@ class OwnCopies {
 
   explicit operator bool() const { return env_ != nullptr; }
 
-  // As Env::peek().
+  // Returns the key's record as Env::peek() does, or nullopt if this daemon does not own the key.
   std::optional<std::string> record(std::string_view key, bool may_read) const {
     const uint32_t partition = view_->partition_of(key);
     return contains(view_->owners(partition), self_) ? env_->peek(partition, key, may_read)
                                                      : std::nullopt;
   }
 
-  // Null unless it is in memory.
+  // Returns null unless the page is in this daemon's memory.
   std::shared_ptr<const std::string> page(std::string_view key, const storage::PageId& id) const {
     return page_in(record(key_of_page(*view_, key, id), false).value_or(""), id);
   }

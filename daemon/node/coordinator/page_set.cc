@@ -7,10 +7,11 @@
 namespace torc::node {
 namespace {
 
-// More are fetched, which takes a permit, and fills the cache.
+// A set takes at most so many bytes from this daemon's own copies. Further pages are fetched, which
+// takes a permit and fills the cache.
 constexpr size_t kOwnBytesMax = 1 << 20;
 
-// A generation is a random number.
+// A generation is a random number, so this sum is a good enough hash.
 uint64_t cache_place_of(const storage::PageId& id) {
   return id.generation + (id.number << 20);
 }
@@ -96,7 +97,7 @@ std::optional<std::string> PageSet::copy(std::string_view from, std::string_view
 Result<std::optional<std::string>> PageSet::checkpoint(std::string_view key,
                                                        std::string_view root) {
   const uint64_t generation = storage::generation_of(root);
-  const bool is_new = storage::needs_paging(root);  // it comes from this run
+  const bool is_new = storage::needs_paging(root);  // This run has made the root.
   if (const auto done = roots_.find(key); done != roots_.end() && !is_new) return done->second;
   lacks_generation_ |= is_new && generation_ == 0;
   if (is_new && lacks()) return std::nullopt;

@@ -1,5 +1,6 @@
-// The pages of large collections at a coordinator: those that it has used lately, and those of one
-// run. A page is known by its checksum, so no copy is ever out of date.
+// The pages of large collections at a coordinator. PageCache has the pages that were used lately,
+// and a PageSet has those of one run. A page's id includes its checksum, so a copy is never out of
+// date.
 #pragma once
 
 #include <array>
@@ -24,15 +25,15 @@ namespace torc::node {
 
 using PageBytes = std::shared_ptr<const std::string>;
 
-// Any thread may find pages. Only that of the Node adds any, and so drops others.
+// Any thread may call find(). Only the Node's thread adds pages, and thereby evicts others.
 class PageCache {
  public:
   explicit PageCache(size_t bytes_max) : bytes_max_(bytes_max) {}
 
-  // Null if it is not here.
+  // Returns null if the page is not cached.
   PageBytes find(const storage::PageId& id);
   void add(const storage::PageId& id, PageBytes bytes);
-  // A page that this daemon stores as an owner. It is kept if its collection was in use here
+  // Offers a page that this daemon stores as an owner. It is cached if its collection was used here
   // lately, which spares the next run a fetch.
   void offer(uint64_t generation, uint64_t number, std::string_view bytes);
 
@@ -41,39 +42,41 @@ class PageCache {
     storage::PageId id;
     PageBytes bytes;
   };
-  // By generation and number, so a page replaces what it was before.
+  // A table is keyed by generation and number, so a page replaces its earlier version.
   using Table = std::unordered_map<uint64_t, Entry>;
 
   const size_t bytes_max_;
   std::mutex mutex_;
-  // When the first holds half the bytes, it becomes the second.
+  // When `recent_` has half of the bytes, it replaces `earlier_`, which evicts the pages there.
   Table recent_;
   Table earlier_;
   size_t recent_bytes_ = 0;
-  std::array<uint64_t, 61> used_generations_{};  // by their remainder
+  // These generations were looked up lately. Each is kept in the slot of its remainder.
+  std::array<uint64_t, 61> used_generations_{};
 };
 
 class PageSet final : public storage::PageSource {
  public:
   struct Page {
-    std::string key;  // of its collection
+    std::string key;  // This is the key of the page's collection.
     storage::PageId id;
-    PageBytes bytes{};  // of one that is to be stored; null: it is to be deleted
+    // Among the changes to be stored, null means that the page is to be deleted.
+    PageBytes bytes{};
   };
-  // Of all pages of a root, into a new generation of another key.
+  // An order to copy all pages of a root into a new generation of another key.
   struct TreeCopy {
     std::string from;
     std::string to;
     uint64_t generation;
     storage::tree::PageWalk walk;
   };
-  // How far a run has come.
+  // A mark tells how many pages a run had used and wanted at some point.
   struct Mark {
     size_t used = 0;
     size_t wanted = 0;
   };
 
-  // That one command or transaction reads.
+  // One command or transaction may read at most so many pages.
   static constexpr size_t kUsedMax = 20'000;
 
   explicit PageSet(PageCache* cache = nullptr, OwnCopies own = {})
@@ -81,45 +84,51 @@ class PageSet final : public storage::PageSource {
 
   std::optional<std::string_view> find(std::string_view key, const storage::PageId& id) override;
 
-  // The root after a checkpoint, whose pages are then to be stored; nullopt while it lacks
-  // something. A root with pages must be the same in all runs.
+  // Makes a checkpoint, and returns the new root; the pages to be stored are kept for
+  // take_changes(). Returns nullopt while the set lacks something. REQUIRES: a root that already
+  // has pages is the same in all runs.
   Result<std::optional<std::string>> checkpoint(std::string_view key, std::string_view root);
-  // The root for the key `to`, whose pages are then to be copied; nullopt while it lacks something.
+  // Returns the root of a copy for the key `to`; the pages to be copied are kept for take_copies().
+  // Returns nullopt while the set lacks something.
   std::optional<std::string> copy(std::string_view from, std::string_view to,
                                   std::string_view root);
 
-  // A command begins.
+  // Called when a command begins.
   Mark mark() { return {marked_ = used_, wanted_.size()}; }
   bool has_used_too_many() const { return used_ - marked_ > kUsedMax; }
-  // Whether the run has used too many pages since; then it wants none of these any more.
+  // Returns true if the run has used too many pages since the mark. The set then forgets that it
+  // wants any of these.
   bool refuses_since(const Mark& mark);
-  // The run is to take no further command.
+  // Returns true if the run should take no further command.
   bool has_used_enough() const { return used_ > kUsedMax / 5; }
 
-  // The run is void, and is to be repeated when the wanted pages are here.
+  // Returns true if the run is void, and must be repeated once the wanted pages, or a generation,
+  // are there.
   bool lacks() const { return !wanted_.empty() || lacks_generation_; }
-  // From now on find() has it wait for a page that is not here; null: it does not.
+  // From now on find() makes this waiter wait for each missing page. Null ends that.
   void await_each(Waiter* waiter) { waiter_ = waiter; }
   bool has_changes() const { return !changed_.empty() || !made_.empty() || !copies_.empty(); }
 
   // ---- Between two runs, or while one waits
 
-  // `generation` is a random number.
+  // Resets the set for the next run. `generation` is a random number, for the collections that the
+  // run creates.
   void prepare(uint64_t generation);
-  // The next runs are on another thread, so the set holds what it finds in its cache.
+  // Called before runs on another thread. From now on the set keeps each page that it finds in the
+  // cache, since the Node's thread may evict the page meanwhile.
   void share(std::shared_ptr<PageCache> cache) { shared_cache_ = std::move(cache); }
   std::vector<Page> take_wanted();
   void add(const storage::PageId& id, PageBytes bytes);
   std::vector<Page> take_changes();
   std::vector<TreeCopy> take_copies() { return std::move(copies_); }
   size_t bytes() const { return bytes_; }
-  // Of the pages that take_changes() would return.
+  // Returns the size of the pages that take_changes() would return.
   size_t changed_bytes() const;
 
  private:
   struct Known {
-    PageBytes bytes{};     // null: it is wanted
-    uint32_t used_in = 0;  // the last such run
+    PageBytes bytes{};     // This is null while the page is wanted.
+    uint32_t used_in = 0;  // This is the last run that has used the page.
   };
 
   PageCache* cache_;
@@ -127,16 +136,19 @@ class PageSet final : public storage::PageSource {
   std::shared_ptr<PageCache> shared_cache_;
   std::map<storage::PageId, Known> pages_;
   uint32_t run_ = 1;
-  size_t used_ = 0;  // in this run, but for those that only the cache holds
+  // This run has used so many pages, not counting those that are only in the cache.
+  size_t used_ = 0;
   size_t marked_ = 0;
   size_t bytes_ = 0;
   Waiter* waiter_ = nullptr;
   std::vector<Page> wanted_;
-  std::map<std::string, std::string, std::less<>> roots_;  // after their checkpoints, by key
-  std::vector<Page> changed_;                              // by these
-  std::vector<Page> made_;                                 // new generations of this run
-  std::vector<TreeCopy> copies_;                           // likewise
-  uint64_t generation_ = 0;                                // the next; 0: it has none
+  // This has the root of each key after its checkpoint.
+  std::map<std::string, std::string, std::less<>> roots_;
+  std::vector<Page> changed_;     // Those checkpoints have changed these pages.
+  std::vector<Page> made_;        // These are the pages of the generations that this run has made.
+  std::vector<TreeCopy> copies_;  // This run has ordered these copies.
+  // This is the next new generation, or 0 if prepare() has not given one.
+  uint64_t generation_ = 0;
   bool lacks_generation_ = false;
 };
 

@@ -8,14 +8,16 @@
 
 namespace torc::node {
 
-// A decision that was deleted looks like an abort. But then its intents are replaced under a ballot
-// above that of any batch that still sees one, and such a batch answers only after a store.
+// A decision that was deleted looks like an abort. That is safe: its intents were replaced first,
+// under a ballot above that of any batch that still sees one, and such a batch answers only after a
+// store.
 void Recovery::decide(const std::string& name, bool has_committed, InnerRequests::Then then) {
   std::vector<InnerRequests::Then>& waiting = waiting_[name];
   waiting.push_back(std::move(then));
   if (waiting.size() > 1) return;
   Runtime& runtime = context_.runtime;
-  // Its coordinator stores under that ballot, without a promise.
+  // The transaction's coordinator stores the decision under this ballot without a promise, so
+  // recovery needs a higher one.
   if (storage::is_decision_key(name)) runtime.observe(storage::ballot_of_decision(name).hlc);
   if (has_committed) return propose(name, true);
   using enum Command::Rewrite;
@@ -31,7 +33,7 @@ void Recovery::decide(const std::string& name, bool has_committed, InnerRequests
                });
 }
 
-// One key without its intent is enough for an abort, whatever becomes of the others.
+// One key without its intent is enough for an abort, whatever the probes of the other keys find.
 void Recovery::probe_keys(const std::string& name, std::string_view keys) {
   struct Probes {
     size_t awaited;

@@ -1,5 +1,6 @@
-// Recovery: decides on a transaction in place of its coordinator, or learns the decision. It takes
-// the locks of that transaction's keys, so whoever waits for it must have none.
+// Recovery: learns the decision on a transaction, or makes the decision in place of the
+// transaction's coordinator. It takes the locks of that transaction's keys, so a batch that waits
+// for it must have released its own.
 #pragma once
 
 #include <map>
@@ -14,8 +15,8 @@ class Recovery {
  public:
   explicit Recovery(CoordinatorContext& context) : context_(context) {}
 
-  // `then` gets an error; or else the decision is stored, and the context has it.
-  // `has_committed`: a notice or a proof says so.
+  // Calls `then` with an error, or else once the decision `name` is stored and the context has it.
+  // `has_committed` tells that a notice or a proof has already shown the commit.
   void decide(const std::string& name, bool has_committed, InnerRequests::Then then);
 
  private:
@@ -24,7 +25,8 @@ class Recovery {
   void end(const std::string& name, Reply& reply);
 
   CoordinatorContext& context_;
-  std::map<std::string, std::vector<InnerRequests::Then>> waiting_;  // by the key of the decision
+  // The callers wait here, under the key of their decision.
+  std::map<std::string, std::vector<InnerRequests::Then>> waiting_;
 };
 
 }  // namespace torc::node

@@ -1,4 +1,4 @@
-// What both rounds share: how a row opens and closes, its events, and the timer.
+// The part of Rounds that both rounds share: opening and closing a row, its events, and the timer.
 #include "daemon/node/coordinator/rounds.h"
 
 #include <absl/container/flat_hash_set.h>
@@ -51,7 +51,8 @@ bool Rounds::has_enough_owners(Row& row) {
     }
     row.quorum = *quorum;
   }
-  // New owners may not have their copy yet.
+  // A heal or a read below a majority counts only the old owners, since the new ones may not have
+  // their copy yet.
   if (terms.ballot == Terms::Ballot::kNone && row.is_asked &&
       (terms.heal != nullptr || !row.quorum.are_majorities())) {
     row.quorum = row.quorum.of_old();
@@ -104,7 +105,7 @@ void Rounds::close(Row& row) {
   if (!row.is_open()) return;
   if (row.stage == Stage::kStoring) {
     note_missed(row);
-    if (row.store.verb != Verb::kIntend) row.locked = 0;  // a store ends the lock
+    if (row.store.verb != Verb::kIntend) row.locked = 0;  // A store ends the lock.
   }
   if (rows.size() > kOpenMax && row.quorum.is_met_by(row.round.answered))
     extended_until_ = now() + request_timeout(*context_.cluster.view);
@@ -140,9 +141,11 @@ void Rounds::unlock(const Row& row, Verb verb) {
 }
 
 void Rounds::renew() {
-  // The locks must lapse during that wait: the holder of the permit may be waiting for one of them.
+  // Locks must lapse while a row waits for a permit, since the batch that has the permit may be
+  // waiting for one of them.
   if (std::ranges::any_of(rows, [](const Row& row) { return row.permit.is_waiting(); })) return;
-  absl::flat_hash_set<std::pair<uint64_t, uint32_t>> sent;  // ballots, and the numbers of links
+  // Each pair of a ballot and a link's number is renewed once.
+  absl::flat_hash_set<std::pair<uint64_t, uint32_t>> sent;
   for (const Row& row : rows) {
     for_each_of(row.locked & ~row.round.refused, [&](uint32_t owner) {
       Link& link = row.round.link(owner);
@@ -227,7 +230,7 @@ void Rounds::on_answer(Row& row, NodeId from, const ReplyHead& head, std::string
         round.answered |= bit;
         row.had_value |= head.existed != 0;
       }
-      // Most rounds go as planned, and need a look only at their end.
+      // Most rounds go as planned, so the row is judged only when its round can end.
       if (!row.quorum.is_met_by(round.answered) && round.awaited() != 0 && !row.is_late &&
           (round.answered & bit) != 0) {
         return;
@@ -244,10 +247,12 @@ void Rounds::on_answer(Row& row, NodeId from, const ReplyHead& head, std::string
     case ReplyHead::kHeld:
       return touch(row, News::kBusy);
     case ReplyHead::kRefused: {
-      // A rival may have come between two copies of a store, of which the first is being synced.
+      // The refusal may concern only a repeated copy of the store. A rival may have come between
+      // the two copies, while the first one is being synced.
       if (terms.is_ordered && (round.repeated & bit) != 0 && is_store_hopeful(row)) return;
       round.refused |= bit;
-      // The owners that are left may be silent, and others wait for this row's locks.
+      // The row waits only briefly for the remaining owners, since they may be silent, and other
+      // batches wait for its locks.
       const Duration usual =
           round.usual(is_asking ? &Link::read_limit : &Link::store_limit, round.reachable() & ~bit);
       wake_after(row, std::min(row.wake_at - now(), std::max(usual, kRetrySoon / 2)));
@@ -257,7 +262,8 @@ void Rounds::on_answer(Row& row, NodeId from, const ReplyHead& head, std::string
       round.later |= bit;
       row.fetch.asked &= ~bit;
       wake_after(row, std::min(row.wake_at - now(), row.retry_delay));
-      if ((round.answered & bit) != 0) return;  // it is asked for the value again then
+      // This owner has sent the head already, and fetch() will ask it for the value again.
+      if ((round.answered & bit) != 0) return;
       break;
     case ReplyHead::kDiskFull:
       round.full |= bit;
@@ -329,7 +335,7 @@ void Rounds::send_piggybacked() {
   context_.piggybacked.clear();
 }
 
-// Only ever earlier, so most batches set the timer once.
+// The timer only ever moves to an earlier time, so most batches set it once.
 void Rounds::wake_at(Instant time) {
   if (time >= timer_at_) return;
   runtime_.deadlines.cancel(timer_);
@@ -346,7 +352,8 @@ void Rounds::on_deadline(uint64_t /*cookie*/) {
     }
   };
   for_open([this](const Row& row) {
-    // Not for ever: it may be refused each time that it has arrived.
+    // A large message in transit extends the deadline only in the first two tries, since it may be
+    // refused each time that it arrives.
     const auto [owners, moved_at] = moving(row, row.round.asked & ~row.round.repeated);
     if (owners == 0 || terms.tries + row.tries >= 2) return;
     extended_until_ = std::max(extended_until_, moved_at + request_timeout(*context_.cluster.view));
@@ -380,14 +387,15 @@ void Rounds::wake(Row& row) {
   }
   const bool was_late = std::exchange(row.is_late, true);
   ReplicaSet again = round.later & ~round.answered;
-  // To repeat a message that is still in a queue would make a slow link slower.
+  // A silent owner gets the request again only after a long time, since repeating a message that is
+  // still in a queue would make a slow link slower.
   const Duration usual =
       round.usual(is_asking ? &Link::read_limit : &Link::store_limit, round.awaited());
   if (now() - row.sent_at >=
       std::clamp(2 * usual, kResendAfter, 8 * kResendAfter) + carrying_time(row.record.size())) {
     again |= round.awaited() & ~in_transit;
     if (const auto self = round.index_of(context_.cluster.self); self && !is_asking)
-      again &= ~(1u << *self) | round.later;  // its disk always answers
+      again &= ~(1u << *self) | round.later;  // A store to this daemon's own disk cannot be lost.
     row.sent_at = now();
   }
   again = (again & round.reachable()) | round.unasked();

@@ -1,4 +1,5 @@
-// The first round: promises, locks and records from the owners, and the fetch of a large value.
+// The first round of Rounds: it gets promises, locks and records from the owners, and fetches large
+// values.
 #include <algorithm>
 #include <cassert>
 #include <utility>
@@ -29,12 +30,14 @@ void Rounds::reopen(Row& row) {
 
 bool Rounds::take_ballot(Row& row) {
   if (terms.ballot == Terms::Ballot::kNone) return true;
-  // Nothing but its time orders a write against weak, backdated and handed-over ones.
+  // A write waits while this daemon's clock may lag, since only its time orders it against weak,
+  // backdated and handed-over writes.
   if (terms.heal == nullptr && context_.clock.may_lag()) return false;
   if (const uint32_t tries = terms.tries + row.tries; tries > 1) {
-    // From afar a ballot is old when it arrives, and would lose to those of the neighbours for
-    // ever. With equal leads, each would always have just promised itself more than the others ask
-    // for.
+    // A retry takes its ballot from a little in the future. A distant coordinator's ballot is old
+    // when it arrives, and would otherwise lose to those of nearer ones for ever. The lead is
+    // random: with equal leads, each daemon would always have just promised itself more than the
+    // others ask for.
     const auto times = static_cast<uint32_t>(1 + runtime_.env.random() % std::min(tries, 8u));
     const Duration lead =
         std::min(times * row.round.usual(&Link::read_limit, row.round.reachable()), kLeaseMax);
@@ -81,12 +84,14 @@ void Rounds::begin_asking(Row& row) {
   wake_after(row, patience_for(row.round.usual(&Link::read_limit, first)));
 }
 
-// The fastest majority, unless its answers are unlikely to be enough for a write.
+// Returns the fastest majority, or all reachable owners if the answers of that majority are
+// unlikely to be enough for a write.
 ReplicaSet Rounds::first_to_ask(const Row& row) const {
   const Round& round = row.round;
   const ReplicaSet fastest = round.fastest(row.quorum);
   if (terms.ballot == Terms::Ballot::kNone) return fastest;
-  // An ask that waits for no lock would only be turned away more often.
+  // An ask that waits for no lock does not go to all owners, since it would only be turned away
+  // more often.
   const bool may_disagree = row.wanted == Wanted::kWhole && !terms.holds && !terms.gives_way &&
                             context_.links.asks_all(round.partition());
   return may_disagree || (round.low_on_room() & fastest) != 0 ? round.reachable() : fastest;
@@ -103,7 +108,8 @@ void Rounds::send_ask(Row& row, ReplicaSet owners) {
     if (const uint32_t tries = terms.tries + row.tries; lease == Duration()) {
       const Duration cycle =
           round.usual(&Link::read_limit, owners) + round.usual(&Link::store_limit, owners);
-      // A daemon that stalls takes its own pauses for slow rounds.
+      // The first lease has a low limit, since a daemon that stalls mistakes its own pauses for
+      // slow rounds.
       lease = std::clamp(4 * cycle, kLeaseMin, tries == 0 ? kFirstLeaseMax : kLeaseMax);
       lease = std::min(lease * (1 << std::min(tries / 2, 6u)), kLeaseMax);
     }
@@ -120,7 +126,7 @@ void Rounds::send_ask(Row& row, ReplicaSet owners) {
   round.later &= ~owners;
   for_each_of(owners, [&](uint32_t owner) {
     Link& link = round.link(owner);
-    // Never 0, which would ask for no check.
+    // The count is never 0, which would ask for no check.
     if (!terms.writes.empty())
       head.steady_since =
           std::max<uint64_t>(link.number < terms.writes.size() ? terms.writes[link.number] : 0, 1);
@@ -137,7 +143,8 @@ void Rounds::take_record(Row& row, uint32_t owner, const ReplyHead& head, std::s
   const ReplicaSet bit = 1u << owner;
   if (record.size() == head.record_bytes || head.record_bytes > row.room) row.fetch.awaited &= ~bit;
   if (record.empty() && head.record_bytes != 0 && head.record_bytes <= kRecordBytesMax) {
-    // Its siblings alone are large, so it has to come whole from each owner.
+    // The record's siblings alone are too large for a head, so each owner has to send the whole
+    // record.
     if ((row.fetch.awaited & bit) != 0) return;
     row.round.later |= bit;
     if (has_room_for(row, head.record_bytes)) fetch_from(row, owner);
@@ -170,7 +177,7 @@ void Rounds::advance_asking(Row& row) {
     if (!row.quorum.is_met_by(round.all() & ~round.failed))
       return fail(row, {ErrorReply::kError, "storage failed: " + round.who_answered()});
     if (round.refused != 0) return retry(row);
-    if (round.failed == 0) return begin(row);  // owners have died
+    if (round.failed == 0) return begin(row);  // Owners have died, so the round is addressed anew.
   }
   if (!row.quorum.is_met_by(round.answered | round.awaited())) send_ask(row, round.unasked());
 }
@@ -212,14 +219,15 @@ void Rounds::fetch(Row& row, const Copy& copy) {
   const bool is_large = runtime_.is_large(copy.bytes);
   const ReplicaSet sending = row.fetch.awaited & sources;
   if (!is_large && sources != 0 && sending == sources) {
-    // All sources are sending the value, and to ask again would make a slow link slower.
+    // All sources are already sending the value, and asking again would make a slow link slower.
     if (is_small_value_lost(row, sources)) fetch_from(row, round.best_of(sources));
     return;
   }
   const Duration patience = is_large ? 4 * kLeaseMax : kResendAfter;
   if (sending != 0 && (now() - row.fetch.since < patience || (is_large && now() < extended_until_)))
     return;
-  // The owners hold another record by now. A read goes on under a lock, where it stands still.
+  // The owners have another record by now. A read goes on under a lock, which keeps the record from
+  // changing.
   if (terms.ballot == Terms::Ballot::kNone) {
     touch(row, News::kBusy);
   } else {
@@ -272,7 +280,8 @@ bool Rounds::has_room_for(Row& row, size_t bytes) {
   if (row.payer == Row::Payer::kRow && bytes > row.permit.bytes()) {
     Semaphore& bytes_of_all =
         terms.heal != nullptr ? runtime_.permits.repairs : runtime_.permits.records;
-    // Twice as much if it has grown, or a record that keeps growing would never fit.
+    // The permit is doubled if the record has grown, or else a record that keeps growing would
+    // never fit.
     const size_t wanted = std::max(bytes, std::min(2 * row.permit.bytes(), kRecordBytesMax));
     const auto on_grant = [this, index = index_of(row)] {
       if (rows[index].stage == Stage::kAsking) wake_after(rows[index], {});
@@ -283,7 +292,9 @@ bool Rounds::has_room_for(Row& row, size_t bytes) {
     }
   }
   row.room = std::max(bytes, row.permit.bytes());
-  row.fetch.asked &= row.fetch.awaited;  // the others may have sent the head for lack of room
+  // The owners that have answered may have sent only the head for lack of room, so they can be
+  // asked again.
+  row.fetch.asked &= row.fetch.awaited;
   return true;
 }
 

@@ -1,4 +1,4 @@
-// The second round: the owners store a record, or check that a promise still stands.
+// The second round of Rounds: the owners store a record, or check that a promise still stands.
 #include <algorithm>
 #include <cassert>
 #include <utility>
@@ -55,11 +55,13 @@ void Rounds::send_store(Row& row, ReplicaSet owners) {
   round.later &= ~owners;
   if (row.store.verb == Verb::kIntend) row.locked |= owners;
   if (terms.heal != nullptr) runtime_.metrics.healed_records += count_of(owners);
-  // Weak writes and heals were not admitted, so each owner judges them by itself.
+  // Weak writes and heals have not passed the check of disk space, so each owner judges them by
+  // itself.
   const bool is_admitted =
       terms.ballot != Terms::Ballot::kWeak && terms.heal == nullptr && !row.record.empty();
   const ReplicaSet roomy = is_admitted ? with_room_for_data(round, row.record.size()) : 0;
-  // An owner that the quorum can do without keeps its reserve, which others' new data would fill.
+  // The disks' reserve is used only if the quorum needs it. Otherwise the new data that the other
+  // owners take would fill the reserve of an owner that is low on space.
   const bool needs_reserve = is_admitted && terms.may_use_reserve && roomy != round.all() &&
                              !row.quorum.is_met_by(roomy & round.reachable());
   RequestHead head = row.store;
@@ -90,9 +92,10 @@ std::optional<Admission> Rounds::admission_among(const Row& row, ReplicaSet owne
 bool Rounds::is_room_known(const Row& row, size_t record_bytes) const {
   const Round& round = row.round;
   const auto known = admission_among(row, round.answered | round.refused, record_bytes);
-  // Owners take a deletion from their reserve, whatever room the others have.
+  // Owners take a deletion from their reserve, whatever room the other owners have.
   if (known == Admission::kAll || (known && record_bytes == 0)) return true;
-  // A late owner that had no room before is not worth the wait.
+  // A late owner is worth the wait only if the room that it last reported would change the
+  // admission.
   const ReplicaSet late = round.awaited() | (round.later & round.reachable());
   return round.unasked() == 0 &&
          known == admission_among(row, round.answered | round.refused | late, record_bytes);
@@ -103,15 +106,17 @@ void Rounds::advance_storing(Row& row) {
   if (row.last_holders != 0) {
     const ReplicaSet missing = row.last_holders & ~round.answered;
     if ((missing & round.possible()) != 0) return;
-    // The new owners need a record, which the retry brings them. They need no check.
+    // New owners need the record, which a retry brings them, so a store counts as refused. A check
+    // needs no retry.
     const bool is_checked = missing == 0 && row.store.verb == Verb::kCheck;
     return touch(row, is_checked ? News::kEnough : News::kRefused);
   }
   if (is_enough(row, round.answered)) return touch(row, News::kEnough);
-  // It may have been purged since it was read.
+  // An owner refuses a repair whose record may have been purged since it was read.
   if (row.store.verb == Verb::kRepair && round.refused != 0) return touch(row, News::kRefused);
   if (!row.quorum.is_met_by(round.answered | round.awaited())) send_store(row, round.unasked());
-  // What a stand-in keeps can come back after a deletion, so none is asked without need.
+  // A write that a fallback keeps can come back after a deletion, so hinted handoff is the last
+  // resort.
   if (terms.level.kind == Level::kSloppy && terms.ballot == Terms::Ballot::kWeak &&
       (round.awaited() == 0 || row.is_late) && round.refused == 0 &&
       context_.stand_ins.for_partition(round.partition()).size() >=
@@ -129,9 +134,10 @@ void Rounds::advance_storing(Row& row) {
                              round.who_answered() + "; torc status tells if a store is damaged"});
 }
 
-// Other keys of the pipeline may be stored already, so no other command may come between the hold
-// and this store. A retry under a new ballot would let one in. So the store first goes to the
-// owners that have the hold, in the new epoch. The retry then finds it, and only has to spread it.
+// Called when the epoch ends during a pipeline's store. Other keys of the pipeline may be stored
+// already, so no other command may come between the hold and this store, and a retry under a new
+// ballot would let one in. So the store first goes, in the new epoch, to the owners that have the
+// hold. The retry then finds the record, and only has to spread it.
 bool Rounds::finish_at_holders(Row& row) {
   Round& round = row.round;
   const ClusterView& view = context_.cluster.newest_view();
@@ -145,27 +151,29 @@ bool Rounds::finish_at_holders(Row& row) {
   if (!next.majority().of_old().is_met_by(holders)) return false;
   row.last_holders = round.set_of(next.members(holders));
   round.restamp();
-  row.is_late = true;  // each answer may be the last one that it waits for
+  row.is_late = true;  // on_answer() must report each answer, since any may be the last one.
   send_store(row, round.later & row.last_holders);
   touch(row);
   return true;
 }
 
-// The store has ended the locks, so to wait for a slow sync holds up nobody.
+// Returns true if a store that some owner has refused may still reach its quorum, and is worth the
+// wait. The store has ended the locks, so waiting for a slow sync blocks no other batch.
 bool Rounds::is_store_hopeful(const Row& row) const {
   const Round& round = row.round;
   if (row.stage != Stage::kStoring) return false;
   if (terms.is_ordered)
     return now() - began < 3 * kLeaseMax && row.quorum.is_met_by(round.possible());
-  // A retry would wait for the same owners.
+  // If the quorum needs the silent owners, a retry would only wait for them again.
   if (!row.quorum.is_met_by(round.reachable() & ~round.awaited()))
     return row.quorum.is_met_by(round.possible());
-  // Else two rivals on slow disks would refuse each other's retries in turn.
-  // And one that runs long has too much to lose.
+  // A retry is patient, or else two rivals on slow disks would refuse each other's retries in turn.
+  // A batch that runs long is patient because it has much work to lose.
   const bool is_patient = (terms.tries > 0 && now() - began < 3 * kLeaseMax) || terms.runs_long;
   if (!is_patient && now() - row.sent_at >= kResendAfter) return false;
   ReplicaSet hopeful = round.answered | (is_patient ? round.awaited() & row.promised : 0);
-  // An owner takes a store that it has not promised, too, and is silent while it syncs.
+  // An owner also takes a store for which it was not asked for a promise, and it is silent while it
+  // syncs.
   const Duration silence_max = is_patient ? Duration(kLeaseMax) : Duration(kRetrySoon);
   for_each_of(round.awaited(), [&](uint32_t owner) {
     if (now() - round.link(owner).heard_at < silence_max) hopeful |= 1u << owner;
@@ -173,7 +181,7 @@ bool Rounds::is_store_hopeful(const Row& row) const {
   return row.quorum.is_met_by(hopeful);
 }
 
-// Tells repair/ who may lack a record that others have.
+// Tells repair/ which owners may lack a record that the others have.
 void Rounds::note_missed(const Row& row) {
   const Round& round = row.round;
   const bool is_stored = row.quorum.is_met_by(round.answered);
@@ -182,7 +190,8 @@ void Rounds::note_missed(const Row& row) {
       terms.heal != nullptr || comes_again || (round.answered == 0 && round.full != 0)) {
     return;
   }
-  // One that has promised a higher ballot gets that record.
+  // An owner that has refused needs no hint, since it gets the record of the higher ballot that it
+  // has promised.
   const ReplicaSet open = round.all() & ~round.answered;
   const ReplicaSet hopeful = is_stored ? round.awaited() | round.refused : 0;
   if ((open & hopeful) != 0) context_.missed.unanswered(round.partition());

@@ -18,7 +18,8 @@ bool publishes(const Outcome& outcome) {
   return done != nullptr && done->outcome.publications_size() > 0;
 }
 
-// Each has a key of its own, and takes its record. So the run cannot be repeated unless it is void.
+// Runs plain reads. Each has a row of its own, and moves the record into its reply, so the run can
+// be repeated only if it is void.
 void run_gets(std::span<const Command> commands, Run& run) {
   for (const KeyRun& key : run.keys) {
     if (!key.knows_time && key.base.view().expires_at() > key.past_ms) run.need = Need::kTime;
@@ -26,7 +27,8 @@ void run_gets(std::span<const Command> commands, Run& run) {
   for (size_t i = 0; i < commands.size() && run.need == Need::kNothing; ++i) {
     KeyRun& key = run.keys[commands[i].row];
     Outcome outcome = read_outcome(*commands[i].as<RecordRequest>(), std::move(key.base), key, run);
-    // The size of a value is of use to the session in any case.
+    // A read behind an obstructed one returns to its session too. If its value is large, it still
+    // reports the size, which the session needs in any case.
     const bool is_stopped = i > 0 && run.outcomes.back().is_obstructed() && !outcome.is_large();
     run.outcomes.push_back(is_stopped ? Outcome() : std::move(outcome));
   }
@@ -34,7 +36,7 @@ void run_gets(std::span<const Command> commands, Run& run) {
 
 void run_on_single_keys(std::span<const Command> commands, std::span<Draft> drafts,
                         const Effort& effort, Run& run) {
-  bool is_stopped = false;  // the rest of a pipeline
+  bool is_stopped = false;  // The rest of a pipeline is not run once this is set.
   for (const Command& command : commands) {
     Draft& draft = drafts[command.row];
     if (run.need != Need::kNothing) return;
@@ -45,7 +47,8 @@ void run_on_single_keys(std::span<const Command> commands, std::span<Draft> draf
     is_stopped &= command.place != 0;
     Outcome& outcome = run.outcomes.emplace_back(is_stopped ? Outcome() : draft.run(command));
     outcome.needs_keys &= command.place == 0;
-    // Messages leave as their keys are stored, which is in any order.
+    // A pipeline on several keys stops behind a command that publishes, since messages leave when
+    // their key is stored, and keys are stored in any order.
     is_stopped = outcome.is_obstructed() || (drafts.size() > 1 && publishes(outcome));
   }
   for (Draft& draft : drafts) draft.finish();
@@ -71,7 +74,8 @@ void Run::take_one_time(std::optional<uint64_t> now_ms) {
       knows_time |= key.knows_time;
     }
   }
-  // A read has judged each expiry by the time at which it began, and stores no end.
+  // A read keeps its own time: it has judged each expiry by the time at which it began, and cannot
+  // store an expiry.
   for (KeyRun& key : keys) {
     if (!key.ballot) continue;
     key.past_ms = past_ms;
@@ -100,7 +104,8 @@ void Run::run(std::span<const Command> commands, PageSet& pages, bool may_take_l
   outcomes.reserve(commands.size());
   error.reset();
   notified.events.clear();
-  // It takes an outcome to carry the event, and a place in the key's log to make it once.
+  // An expiry is notified only by a command: the event needs an outcome to carry it, and an entry
+  // in the key's log so that it is made only once.
   notifies_expiry =
       notified.classes != 0 && !commands.empty() && commands.front().as<HealRequest>() == nullptr;
   const bool are_transactions = !commands.empty() && commands.front().transaction() != nullptr;
@@ -110,7 +115,7 @@ void Run::run(std::span<const Command> commands, PageSet& pages, bool may_take_l
   }
   if (are_transactions && waiter != nullptr) {
     waiter->footprint.read_bytes = read_bytes();
-    if (!waiter->await_room(0)) return;  // it is dropped
+    if (!waiter->await_room(0)) return;  // The run has been dropped.
   }
   const auto is_get = [](const Command& command) { return command.as<RecordRequest>() != nullptr; };
   if (!are_transactions && !keys.front().ballot && std::ranges::all_of(commands, is_get)) {
@@ -125,7 +130,7 @@ void Run::run(std::span<const Command> commands, PageSet& pages, bool may_take_l
   for (KeyRun& key : keys) drafts.emplace_back(key, effort, *this);
   are_transactions ? run_transactions(commands, drafts, effort, *this)
                    : run_on_single_keys(commands, drafts, effort, *this);
-  // Only now, so that all commands have named the pages that they lack.
+  // The lack of pages is noted only now, so that all commands have named the pages that they lack.
   if (pages.lacks() && need == Need::kNothing && !error) need = Need::kPages;
   if (notified.classes != 0 && need == Need::kNothing && !error)
     attach_notifications(commands, *this);

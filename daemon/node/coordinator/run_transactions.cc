@@ -16,7 +16,8 @@ using Need = Run::Need;
 // Transactions whose values have more bytes run on another thread, where their memory is charged.
 constexpr size_t kQuickValueBytesMax = 1 << 20;
 
-// An intent is likely to commit.
+// Returns the guess that a record gives. An intent is taken as committed, since most intents do
+// commit.
 KeyState state_of_peek(std::string_view key, std::string_view encoded, uint64_t past_ms,
                        bool takes_root) {
   storage::RecordView record = storage::RecordView::parse(encoded).value_or(storage::RecordView());
@@ -29,7 +30,7 @@ KeyState state_of_peek(std::string_view key, std::string_view encoded, uint64_t 
   return {std::string(record.value), record.expiry_ms, record.type};
 }
 
-// The keys of transactions while these change them.
+// Transactions has the keys of a batch's transactions while these change them.
 class Transactions {
  public:
   Transactions(std::span<Draft> drafts, Effort& effort, Run& run)
@@ -47,9 +48,10 @@ class Transactions {
     if (const std::unique_ptr<Trial> trial = std::move(run_.trial);
         !trial || !take(*trial, commands))
       run_each(commands);
-    // A trial is kept while the batch waits for locks, so no permit can cover it.
+    // A trial must be small: it is kept while the batch waits for locks, so no permit can cover it.
     constexpr size_t kTrialBytesMax = 4 << 20;
-    // Only now, so that all have named the pages and keys that they lack.
+    // The run is given up only now, so that all transactions have named the pages and keys that
+    // they lack.
     if (is_void()) return;
     if (guessed_.empty() && can_count_) return make_intents();
     run_.need = Need::kKeys;
@@ -64,7 +66,8 @@ class Transactions {
     if (!effort_.may_take_long && needs_thread(commands, run_)) run_.need = Need::kThread;
     run_.unnamed.resize(commands.size());
     for (size_t i = 0; i < commands.size() && run_.need == Need::kNothing; ++i) {
-      // One that needs room for its reply is to come again, before those of its pipeline.
+      // A transaction that lacks memory for its reply will come again, and the later ones of its
+      // pipeline must not run before it.
       if (i > 0 && (effort_.has_done_enough() || run_.outcomes.back().is_large())) break;
       run_.outcomes.push_back({run_one(*commands[i].transaction(), run_.unnamed[i])});
     }
@@ -118,7 +121,7 @@ class Transactions {
 
   // ---- Keys that a transaction has not named
 
-  // As the transactions before it have left the key.
+  // Returns the key's state as the earlier transactions of this run have left it.
   KeyState guess(std::string_view name) {
     if (const std::optional<size_t> place = place_of(name)) {
       can_count_ &= !keys_[*place].copied_from;
@@ -136,9 +139,9 @@ class Transactions {
     return at->second.after.value_or(at->second.before);
   }
 
-  // At first it takes what is at hand, and the keys are then asked for all at once. If that keeps
-  // leading to further keys, it follows a chain, and waits for the record of each. At last it does
-  // not trust this daemon's copies either.
+  // The first runs guess from what this daemon has at hand, and the batch then asks for all guessed
+  // keys at once. If that keeps leading to further keys, the script follows a chain, so later runs
+  // wait for the record of each key. The last runs do not trust this daemon's copies either.
   KeyState first_guess(std::string_view name) {
     constexpr uint32_t kHastyRunsMax = 2;
     constexpr uint32_t kTrustingRunsMax = 4;
@@ -161,10 +164,12 @@ class Transactions {
 
   void take_unnamed(Keyspace& keyspace, const pb::StepListOutcome& outcome,
                     std::set<std::string, std::less<>>& unnamed) {
-    // A copy points at the name of its source.
+    // A copied key refers to its source by name, which is gone after this run if the source was
+    // only guessed.
     const auto is_copy = [](const Key& key) { return key.copied_from.has_value(); };
     const bool is_undone = outcome.steps().empty() || outcome.steps(0).aborts();
-    // Such a run has dropped its keyspace notifications.
+    // A run that has guessed has dropped its keyspace notifications, so it cannot count if any are
+    // wanted.
     can_count_ &= keyspace.guess != nullptr && run_.notified.classes == 0;
     for (const size_t place : places_) {
       if (!is_copy(keys_[place]) || !keyspace.lacking.contains(*keys_[place].copied_from)) continue;
@@ -172,7 +177,7 @@ class Transactions {
       keys_[place].state = {};
       keys_[place].copied_from.reset();
     }
-    // One by one, since a million take much memory.
+    // The keys are freed one by one, since a million of them take much memory.
     for (auto& lacking = keyspace.lacking; !lacking.empty(); lacking.erase(lacking.begin())) {
       auto& [name, key] = *lacking.begin();
       unnamed.insert(unnamed.end(), name);
@@ -207,12 +212,13 @@ class Transactions {
         std::make_unique<Trial>(std::move(guessed_), std::move(run_.outcomes), run_.past_ms);
   }
 
-  // False: it has guessed wrong.
+  // Takes the result of the trial. Returns false if the trial has guessed wrong, or cannot be used.
   bool take(Trial& trial, std::span<const Command> commands) {
     const auto is_right = [](const Key& key, const auto& tried) {
       return key.name == tried.first && key.state == tried.second.before;
     };
-    // A key may have been written meanwhile, with the value that it had.
+    // A transaction with WATCH must run again, since a key may have been written meanwhile with the
+    // value that it had before.
     const auto must_run = [](const Command& command) {
       const TransactionRequest& request = *command.transaction();
       return request.withdrawal.is_made() || std::ranges::any_of(request.keys, [](const auto& key) {
@@ -253,18 +259,21 @@ class Transactions {
       run_.error = too_large_error("write", TransactionRequest::kBytesMax);
   }
 
-  // It would store each key that it has only read, and recovery looks at all. And the flush of one
-  // database must not abort what it has written in another.
+  // A commit in one sync stores an intent even in each key that was only read, and recovery probes
+  // all keys, so the keys must be few. They must also be in one database, since the flush of one
+  // database must not abort what the transaction has written in another.
   bool can_commit_at_once() const {
     constexpr size_t kKeysMax = 1024;
-    constexpr size_t kReadKeysMax = 32;  // beside two for each written one
+    // So many keys may be only read, beyond two for each written key.
+    constexpr size_t kReadKeysMax = 32;
     constexpr size_t kBytesMax = 128 << 10;
     const auto written = static_cast<size_t>(std::ranges::count_if(keys_, &Key::is_written));
     if (written == 0 || keys_.size() > std::min(kKeysMax, kReadKeysMax + 3 * written)) return false;
     size_t bytes = 0;
     for (size_t i = 0; i < keys_.size(); ++i) {
       if (storage::database_of(keys_[i].name) != storage::database_of(keys_[0].name)) return false;
-      if (storage::is_internal(keys_[i].name)) return false;  // no flush removes scripts
+      // No flush removes stored scripts, so they count as another database.
+      if (storage::is_internal(keys_[i].name)) return false;
       bytes += keys_[i].name.size() + (keys_[i].is_written ? 0 : run_.keys[i].base.bytes);
     }
     return bytes <= kBytesMax;
@@ -275,10 +284,10 @@ class Transactions {
   Run& run_;
   std::vector<Key> keys_;
   bool lacks_pages_ = false;
-  decltype(Trial::keys) guessed_;  // those that are not among the keys
+  decltype(Trial::keys) guessed_;  // These guessed keys are not in `keys_`.
   size_t peeked_bytes_ = 0;
-  bool can_count_ = true;  // if the guesses are right
-  // Of one transaction, which sees no other keys.
+  bool can_count_ = true;  // The run's result may be used if its guesses prove right.
+  // `places_` and `own_` have the keys of the running transaction, which sees no others.
   std::vector<size_t> places_;
   std::vector<Key> own_;
 };
