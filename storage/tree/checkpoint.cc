@@ -17,12 +17,13 @@ namespace torc::storage {
 namespace tree {
 namespace {
 
-// That one checkpoint opens; a large page counts as several.
+// One checkpoint opens about so many pages at most. A large page counts as several.
 constexpr size_t kOpenedPagesMax = 1024;
-// Free numbers that a checkpoint has not needed, and keeps: the need varies.
+// A checkpoint keeps up to so many free page numbers that it has not needed, since the next one may
+// need more.
 constexpr size_t kSpareNumbersMax = 32;
-// The entries of a large root are taken so many at a time: else a million would be there many
-// times.
+// The entries of a large root are decoded so many at a time. Otherwise a million of them would be
+// in memory several times over.
 constexpr size_t kSliceEntries = 1 << 14;
 
 using Entries = std::vector<Entry>;
@@ -30,8 +31,8 @@ using Entries = std::vector<Entry>;
 struct Draft;
 
 struct Child {
-  std::string_view lowest{};  // of no meaning in a first child
-  uint64_t count = 0;         // these two hold while there is no draft
+  std::string_view lowest{};  // This is the child's lowest key. It has no meaning in a first child.
+  uint64_t count = 0;         // `count` and `link` are valid only while there is no draft.
   ChildLink link{};
   std::unique_ptr<Draft> draft{};
 };
@@ -74,7 +75,7 @@ Entries merged(std::span<const Entry> older, std::span<const Entry> newer) {
   return all;
 }
 
-// Takes the entries below `key` off the front.
+// Removes the entries below `key` from the front of `entries`, and returns them.
 std::span<const Entry> take_below(std::span<const Entry>& entries, std::string_view key) {
   const std::span<const Entry> taken(entries.begin(),
                                      std::ranges::lower_bound(entries, key, {}, &Entry::key));
@@ -82,7 +83,7 @@ std::span<const Entry> take_below(std::span<const Entry>& entries, std::string_v
   return taken;
 }
 
-// The shortest key above `left` and not above `right`.
+// Returns the shortest key that is above `left` and not above `right`.
 std::string_view separator(std::string_view left, std::string_view right) {
   return right.substr(0, std::ranges::mismatch(left, right).in2 - right.begin() + 1);
 }
@@ -128,7 +129,7 @@ class Checkpointer {
   };
 
   size_t page_bytes() const { return header_.page_bytes; }
-  // Few children, so that each flush moves many changes.
+  // An inner node has few children, so that each flush moves many changes to one child.
   size_t children_max(const Draft& node) const {
     constexpr size_t kFewest = 3;
     // Keys with a very long common prefix must not make a page larger than a record.
@@ -145,7 +146,8 @@ class Checkpointer {
     return parent;
   }
 
-  // As several leaves, which are split one by one.
+  // Returns a parent over the elements, which are cut into several leaves that are later split one
+  // by one.
   static std::unique_ptr<Draft> parent_of_slices(const SortedRun& elements) {
     auto parent = std::make_unique<Draft>(Draft{.height = 1});
     for (size_t begin = 0; begin == 0 || begin < elements.size(); begin += kSliceEntries) {
@@ -169,8 +171,9 @@ class Checkpointer {
     return draft;
   }
 
-  // Of a root that no record can hold. Other roots may come from the same base, and any may win, so
-  // its pages get numbers that none of those has.
+  // Pushes down all changes of a root that is too large for a record. Other roots may come from the
+  // same base, and any of them may win, so the new pages get random numbers that none of those
+  // uses.
   std::unique_ptr<Draft> spill(uint64_t random) {
     next_spilled_ = random << kSpillCounterBits | kSpillBit;
     const SortedRun& changes = base_.node.entries;
@@ -183,7 +186,8 @@ class Checkpointer {
     return top;
   }
 
-  // Whether the budget allows to open it. One leaf always can be, so each checkpoint gets further.
+  // Returns true if the budget of pages allows opening the child. The path to one leaf can always
+  // be opened, so each checkpoint makes progress.
   bool can_open(const Child& child, size_t height) const {
     return child.draft || spills_ || !has_reached_leaf_ ||
            opened_ + cost_of(child, height) <= kOpenedPagesMax;
@@ -192,7 +196,7 @@ class Checkpointer {
     return height > 0 ? 1 : std::max<size_t>(child.link.bytes / page_bytes(), 1);
   }
 
-  // False if the page is lacking or damaged.
+  // Reads the child's page into a draft. Returns false if the page is lacking or damaged.
   bool open(Child& child, size_t height) {
     if (child.draft) return true;
     if (is_damaged_) return false;
@@ -210,7 +214,7 @@ class Checkpointer {
   }
 
   void reshape_root(Draft& top) {
-    // Half, so that a good many commands fit before the next checkpoint.
+    // The root's buffer is left half empty, so that many commands fit before the next checkpoint.
     const size_t weight_max = header_.buffer_bytes / 2;
     reshape(top, weight_max);
     while (top.height > 1 && top.children.size() == 1 && top.children[0].draft) {
@@ -228,8 +232,8 @@ class Checkpointer {
     }
   }
 
-  // Flushes an inner node, and brings its drafted children to their proper sizes. False: the budget
-  // has not been enough.
+  // Flushes an inner node, and brings its drafted children to their proper sizes. Returns false if
+  // the budget of pages has run out first.
   bool reshape(Draft& node, size_t weight_max) {
     const bool is_flushed = flush(node, weight_max);
     join_children(node);
@@ -237,9 +241,10 @@ class Checkpointer {
     return is_flushed && weight_of(node.entries) <= weight_max;
   }
 
-  // Moves changes down to the children for which most are pending, until the rest has that weight.
-  // Also to each child that loses half its elements: no further change may ever come that way, as
-  // behind the head of a queue, and its pages would stay.
+  // Moves changes down to the children for which most are pending, until the remaining ones weigh
+  // at most `weight_max`. It also moves them to each child that loses half its elements: no further
+  // change may ever come that way, as behind the head of a queue, and its pages would stay for
+  // ever.
   bool flush(Draft& node, size_t weight_max) {
     size_t weight = weight_of(node.entries);
     const size_t count = node.children.size();
@@ -277,7 +282,8 @@ class Checkpointer {
     return is_flushed;
   }
 
-  // Returns the changes for which the budget has not been enough, so that no page grows too large.
+  // Merges the changes into the node. Returns those that the budget has not allowed to flush; the
+  // caller keeps them, so that no page grows too large.
   Entries absorb(Draft& node, std::span<const Entry> changes) {
     node.entries = merged(node.entries, changes);
     if (node.height > 0)
@@ -291,7 +297,7 @@ class Checkpointer {
                             : node.children.size() < std::max<size_t>(children_max(node) / 4, 2);
   }
 
-  // The page of a large element stays alone.
+  // The page of a large element is never joined with another.
   bool can_join(const Child& child, size_t height) const {
     return can_open(child, height) &&
            (child.draft || height > 0 || child.link.bytes <= 2 * page_bytes());
@@ -339,7 +345,7 @@ class Checkpointer {
     node.children = std::move(parts);
   }
 
-  // Into parts of about the same weight.
+  // Splits a leaf that is too large into parts of about equal weight.
   void split_leaf(Child& leaf, std::vector<Child>& parts) const {
     const Entries& all = leaf.draft->entries;
     const size_t total = weight_of(all);
@@ -373,7 +379,7 @@ class Checkpointer {
     }
   }
 
-  // Writes the drafts below it first.
+  // Returns the encoded node. Its drafted children are written first, since it needs their links.
   std::string encode(Draft& node) {
     std::vector<std::string> links;
     links.reserve(node.children.size());
@@ -405,7 +411,8 @@ class Checkpointer {
       child.count += below.count;
       child.link.bytes += below.link.bytes;
     }
-    // A large element that has only got a neighbour is not written again.
+    // A page whose bytes are unchanged keeps its number. So a large element that has only got a
+    // neighbour is not written again.
     const auto same = replaced_.find(child.link.checksum);
     if (same != replaced_.end() && same->second.bytes == page) {
       child.link.number = same->second.number;
@@ -436,11 +443,12 @@ class Checkpointer {
   const Root base_;
   RootHeader header_;
   const bool spills_;
-  uint64_t next_spilled_ = 0;  // a number
+  uint64_t next_spilled_ = 0;  // This is the number for the next page of a spill.
   size_t opened_ = 0;
   bool has_reached_leaf_ = false;
-  std::deque<uint64_t> free_;  // numbers that the base does not reach
-  // By checksum. The base reaches them, so they are free only for the next checkpoint.
+  std::deque<uint64_t> free_;  // The base does not reach the pages with these numbers.
+  // These are the opened pages, by checksum. The base reaches them, so their numbers become free
+  // only for the next checkpoint.
   std::multimap<uint64_t, Replaced> replaced_;
   Checkpoint result_;
 };

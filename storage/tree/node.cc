@@ -10,7 +10,7 @@
 namespace torc::storage {
 namespace {
 
-// No flat value begins so, since it has at least one element.
+// No flat collection begins with these bytes, since it has at least one element.
 constexpr std::string_view kRootMark{"\0\0\0\0\1", 5};
 constexpr std::string_view kLifetimesMark{"\0\0\0\0\2", 5};
 constexpr size_t kPlainHeaderBytes = offsetof(tree::RootHeader, lifetimes);
@@ -40,7 +40,8 @@ uint64_t generation_of(std::string_view collection) {
 }
 
 bool needs_checkpoint(std::string_view collection) {
-  // Thousands of pages that were replaced at once do not wait for the buffer to fill.
+  // A long list of free numbers also calls for a checkpoint, so that thousands of pages which were
+  // replaced at once are deleted without waiting for the buffer to fill.
   constexpr size_t kFreeNumbersBytesMax = 4 << 10;
   if (!is_root(collection)) return false;
   bool is_damaged = false;

@@ -9,7 +9,7 @@
 namespace torc::storage::tree {
 namespace {
 
-// The entries of a run that fall into the keys of one subtree.
+// A slice has the entries of a run that fall into the key range of one subtree.
 struct Slice {
   const SortedRun* run;
   size_t begin;
@@ -18,12 +18,12 @@ struct Slice {
   size_t lower_bound(std::string_view key) const { return run->lower_bound(key, begin, end); }
   uint64_t sum_before(size_t place) const { return run->sum(place) - run->sum(begin); }
 };
-using Slices = std::vector<Slice>;  // the newest first
+using Slices = std::vector<Slice>;  // The newest slice comes first.
 
 // Drops entries from the front of the slices, and with them up to `rank` elements, until the
-// element of that rank is among their first entries. Returns the rank that it then has.
+// element of that rank is among their first entries. Returns the rank that the element then has.
 uint64_t skip_towards(Slices& slices, uint64_t rank) {
-  Slices open = slices;  // where it may be
+  Slices open = slices;  // The element is somewhere in these parts of the slices.
   std::vector<size_t> places(slices.size());
   for (;;) {
     const auto widest =
@@ -80,15 +80,15 @@ Layers layer_above(Layers below, std::string bytes) {
 
 }  // namespace
 
-// One call of range() or visit(). Ranks are those within a subtree, with the changes pending above
-// it.
+// RangeReader serves one call of range() or visit(). Its ranks count within a subtree, including
+// the changes that are pending above that subtree.
 class OrderedMap::RangeReader {
  public:
   RangeReader(OrderedMap& map, uint64_t& bytes_left, const Visitor* visitor = nullptr,
               bool is_reversed = false)
       : map_(map), bytes_left_(bytes_left), visitor_(visitor), is_reversed_(is_reversed) {}
 
-  // False: there is a fault, or nothing to read.
+  // Returns false if there is a fault, or nothing to read.
   bool read_all(size_t begin, size_t end) {
     assert(begin <= end && end <= map_.size());
     if (begin == end || !map_.knows_ranks_) return false;
@@ -101,7 +101,7 @@ class OrderedMap::RangeReader {
     return !map_.is_damaged_;
   }
 
-  std::vector<Entry> found;  // with a visitor, only those of one leaf
+  std::vector<Entry> found;  // With a visitor, this has only the elements of one leaf.
 
  private:
   struct Part {
@@ -130,7 +130,7 @@ class OrderedMap::RangeReader {
     }
   }
 
-  // The children that hold elements of the range.
+  // Returns the children that have elements of the range.
   static std::vector<Part> parts_of(const Node& node, Slices rest, uint64_t begin, uint64_t end) {
     const SortedRun& children = node.children;
     size_t first = 0;
@@ -173,8 +173,10 @@ class OrderedMap::RangeReader {
   }
 
   void read_leaf(Slices slices, uint64_t begin, uint64_t end) {
-    constexpr uint64_t kReservedMax = 1 << 21;  // a damaged count must not ask for all memory
-    constexpr size_t kPassedErasuresMax = 32;   // a layer can have any number in a row
+    constexpr uint64_t kReservedMax = 1 << 21;  // A damaged count must not claim all memory.
+    // A layer can have any number of erasures in a row, so after so many the rest is skipped by a
+    // search.
+    constexpr size_t kPassedErasuresMax = 32;
     if (!is_complete_) return;
     if (visitor_ == nullptr && found.empty()) found.reserve(std::min(left_, kReservedMax));
     uint64_t skipped = skip_towards(slices, begin);
@@ -204,7 +206,7 @@ class OrderedMap::RangeReader {
   uint64_t& bytes_left_;
   const Visitor* const visitor_;
   const bool is_reversed_;
-  uint64_t left_ = 0;  // elements
+  uint64_t left_ = 0;  // So many elements are still to be read.
   bool is_complete_ = true;
 };
 
@@ -222,7 +224,7 @@ void RootWriter::add(std::string_view key, std::string_view value) {
 
 std::string RootWriter::take() {
   std::string head = begin_root(header_, {});
-  append_varint(head, 0);  // the height
+  append_varint(head, 0);  // A root without pages has the height 0.
   return run_.take_behind(std::move(head));
 }
 
@@ -350,7 +352,8 @@ void OrderedMap::erase_of_size(std::string_view key, size_t old_value_bytes) {
 
 void OrderedMap::note(std::string_view key, size_t old_value_bytes, std::string_view value,
                       uint64_t count) {
-  // So a buffer keeps at most some 16 times its size from being freed.
+  // A large value that a change displaces adds to the change's weight. So the changes in a buffer
+  // keep at most about 16 times its size from being freed.
   constexpr size_t kGarbagePerWeight = 16;
   constexpr size_t kLargeValueBytes = 256;
   const uint64_t displaced =
@@ -372,7 +375,7 @@ std::vector<Entry> OrderedMap::sorted_changes(size_t layers) const {
                       bytes.substr(change.offset + change.key_size, change.value_size),
                       change.count, change.displaced});
   }
-  // Many changes mostly come in order.
+  // Large numbers of changes mostly come in order, so only the unsorted rest is sorted.
   const auto rest = std::ranges::is_sorted_until(sorted, {}, &Entry::key);
   std::ranges::stable_sort(rest, sorted.end(), {}, &Entry::key);
   std::ranges::inplace_merge(sorted, rest, {}, &Entry::key);
@@ -388,7 +391,8 @@ std::vector<Entry> OrderedMap::sorted_changes(size_t layers) const {
 std::string OrderedMap::merged(std::string head, const SortedRun& older, size_t layers) const {
   const std::vector<Entry> changes = sorted_changes(layers);
   const size_t count = older.size() + changes.size();
-  // The slots of `older` may get wider, and a change may tell what it displaces.
+  // The estimate allows for the slots of `older` getting wider, and for the `displaced` of each
+  // change.
   size_t bytes = head.size() + kFrameBytes + older.bytes() + changed_bytes() + 4 * count;
   for (const SortedRun& run : std::span(runs_).first(layers)) bytes += run.bytes();
   RunWriter writer(count, bytes);
@@ -416,15 +420,15 @@ std::string OrderedMap::changed_root() {
 
 LayeredRoot OrderedMap::changed_layers() {
   constexpr size_t kRatio = 8;
-  // A larger layer is merged only with one of its size. Each merge leaves a block that is too small
-  // for the next, and the allocator keeps those for a while.
+  // A layer above this size is merged only with one of its own size. Each merge frees a block that
+  // is too small for the next merge, and the allocator keeps such blocks for a while.
   constexpr size_t kLargeLayerBytes = 16 << 20;
   size_t bytes = changed_bytes();
   const auto absorbs = [&](size_t older) {
     return older <=
            root_.header.buffer_bytes + std::min(kRatio * bytes, std::max(bytes, kLargeLayerBytes));
   };
-  size_t count = 0;  // of the layers that the new one replaces
+  size_t count = 0;  // The new layer replaces so many layers.
   Layers below = layers_;
   for (; count < runs_.size() && absorbs(runs_[count].bytes()); below = below->below)
     bytes += runs_[count++].bytes();

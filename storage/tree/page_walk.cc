@@ -27,7 +27,7 @@ void PageWalk::visit(std::string_view page) {
 void PageWalk::add_children(const Node& node) {
   for (size_t i = 0; i < node.children.size(); ++i) {
     const ChildLink link = ChildLink::parse(node.children[i].value, is_damaged_);
-    // The link of an inner page counts all below it.
+    // The link to an inner page counts all pages below it, so that page's own size is estimated.
     const uint64_t bytes_max = node.height == 1 ? kRootBytesMax : header_.page_bytes;
     left_.push_back(
         {{header_.generation, link.number, link.checksum}, std::min(link.bytes, bytes_max)});

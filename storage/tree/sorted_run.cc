@@ -29,7 +29,7 @@ void store_slots(std::span<const uint64_t> from, char* to) {
   }
 }
 
-// The first eight bytes decide nearly always, and without a call.
+// The first eight bytes nearly always decide the comparison, which then needs no function call.
 bool is_below(std::string_view a, std::string_view b) {
   if (a.size() >= 8 && b.size() >= 8) {
     const uint64_t first = std::byteswap(load_number<int64_t>(&a.front(), 0));

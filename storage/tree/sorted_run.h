@@ -1,8 +1,9 @@
-// SortedRun: entries in the order of their keys, encoded so that they are searched in place.
+// SortedRun: entries in the order of their keys, encoded so that they can be searched in place.
 // Leaves, buffers and the tables of children are all such runs. Pure.
+//
 //   1 byte    the width of the numbers in a slot: 2, 4 or 8
 //   4 bytes   the number of entries
-//   slots     for each entry: where it ends, and the sum of the counts up to and with it
+//   slots     for each entry: where it ends, and the sum of the counts up to and including it
 //   entries   varint: twice the key's length, plus 1 if `displaced` follows as a varint; key; value
 #pragma once
 
@@ -17,24 +18,26 @@
 
 namespace torc::storage::tree {
 
-// What a change adds to the number of elements. Counts wrap around, so damage overflows nothing.
+// The count of a change is what it adds to the number of elements. Counts are unsigned and wrap
+// around, so damaged ones cause no overflow.
 constexpr uint64_t kInserts = 1;
 constexpr uint64_t kReplaces = 0;
 constexpr uint64_t kErases = UINT64_MAX;
 
-// An element, a pending change, or a child with the number of its elements.
+// An entry is an element, a pending change, or a child with the number of its elements.
 struct Entry {
   std::string_view key{};
   std::string_view value{};
   uint64_t count = kInserts;
-  // Stands for the large value that a change makes garbage, so that it is pushed down sooner.
+  // This extra weight stands for the large value that a change turns into garbage, so that the
+  // change is pushed down sooner.
   uint64_t displaced = 0;
 
-  // About its encoded bytes, and `displaced`.
+  // Returns about the entry's encoded size, plus `displaced`.
   size_t weight() const { return key.size() + value.size() + 5 + displaced; }
 };
 
-// Two changes of one key as one; nullopt if they cancel out.
+// Combines two changes of one key into one. Returns nullopt if they cancel out.
 std::optional<Entry> compose(const Entry& older, Entry newer);
 
 template <typename Signed>
@@ -47,7 +50,7 @@ uint64_t load_number(const char* numbers, size_t i) {
 class SortedRun {
  public:
   SortedRun() = default;
-  // What is malformed reads as empty and sets `is_damaged`, now or when it is met.
+  // Malformed parts read as empty and set `is_damaged`, either now or when they are read.
   SortedRun(std::string_view bytes, bool& is_damaged);
 
   size_t size() const { return size_; }
@@ -64,10 +67,10 @@ class SortedRun {
     }
     return (*this)[i].key;
   }
-  // Of the counts of the first so many entries. REQUIRES: end <= size()
+  // Returns the sum of the counts of the entries before `end`. REQUIRES: end <= size().
   uint64_t sum(size_t end) const { return end == 0 ? 0 : number(2 * end - 1); }
   uint64_t sum() const { return sum(size_); }
-  // The first entry from `begin` on whose key is not below `wanted`, or `end`.
+  // Returns the first entry from `begin` on whose key is not below `wanted`, or else `end`.
   size_t lower_bound(std::string_view wanted, size_t begin, size_t end) const;
   size_t lower_bound(std::string_view wanted) const { return lower_bound(wanted, 0, size_); }
 
@@ -88,20 +91,22 @@ class SortedRun {
   bool* is_damaged_ = nullptr;
 };
 
-// Takes entries in the order of their keys.
+// RunWriter encodes a SortedRun. It takes the entries in the order of their keys.
 class RunWriter {
  public:
   RunWriter(size_t entries, size_t bytes);
 
   void add(const Entry& entry);
-  // Copies them without a look at each. REQUIRES: they are elements or changes.
+  // Copies the entries in [begin, end) without decoding them. REQUIRES: they are elements or
+  // changes.
   void add(const SortedRun& run, size_t begin, size_t end);
   void append_to(std::string& out) const;
-  // `head` and then the run. If `bytes` has had room for all, the entries are not copied.
+  // Returns `head`, followed by the run. If the constructor's `bytes` had room for both, no second
+  // buffer is allocated.
   std::string take_behind(std::string head);
 
  private:
-  // All that stands before the entries. `out` gets room for `more` bytes behind that.
+  // Appends everything that stands before the entries, and reserves `more` bytes behind it.
   void append_slots(std::string& out, size_t more) const;
   uint64_t sum() const { return slots_.empty() ? 0 : slots_.back(); }
 
