@@ -1,7 +1,7 @@
-// Burst: the commands that a client has sent together, as far as a server can tell: each came
-// before the answer to the one before it had left. Libraries send all of them again after LOADING
-// or a closed connection. So a client is turned away like that only if one of them was refused, and
-// none has been served or may have happened. A plain value of a Pipeline.
+// Burst: the commands that a client has sent together, as far as a server can tell: each arrived
+// before the answer to the previous one had left. After LOADING or a closed connection, client
+// libraries send all of them again. So a client is turned away like that only if one command was
+// refused, and none was served or may have taken effect. A plain value, owned by a Pipeline.
 #pragma once
 
 #include <optional>
@@ -13,7 +13,7 @@ namespace torc::resp {
 
 class Burst {
  public:
-  // Of each request, its final reply.
+  // Called with the final reply of each request.
   void on_reply(const node::Reply& reply, bool only_reads) {
     using node::ErrorReply;
     const auto* const error = std::get_if<ErrorReply>(&reply);
@@ -24,16 +24,18 @@ class Burst {
     if (!is_refusal) return keep_client();
     if (!keeps_client_ && !refusal_) refusal_ = {ErrorReply::kLoading, error->message};
   }
-  // Whatever comes, each command gets its own answer.
+  // From now on each command of the burst gets its own answer, whatever the other replies are.
   void keep_client() {
     keeps_client_ = true;
     refusal_.reset();
   }
 
-  // With which the client is turned away, unless a request that still runs is served.
+  // Returns the error with which the client is to be turned away, if there is one. It is withdrawn
+  // if a request that is still running gets served.
   const std::optional<node::ErrorReply>& refusal() const { return refusal_; }
 
-  // A request that fails hands its deadline on to the next, so all fail within one.
+  // Returns the deadline for the next request. A request that fails hands its deadline on, so that
+  // all requests of a burst fail within one timeout.
   Instant deadline() const { return deadline_; }
   void forget_deadline() { deadline_ = {}; }
 

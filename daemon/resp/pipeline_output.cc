@@ -1,4 +1,5 @@
-// How a Pipeline writes and counts the answers that are next in order.
+// The output side of a Pipeline: it writes the answers in the order of their commands, and counts
+// them.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -12,7 +13,7 @@ namespace torc::resp {
 
 void Pipeline::flush() {
   if (burst_.refusal()) return;
-  // A short command can have a long reply, so each is checked.
+  // The limit on output is checked after each answer, since a short command can have a long reply.
   for (; count_ > 0 && entry(head_).state == State::kDone; check_output()) {
     Entry& front = entry(head_);
     const size_t before = output_.size();
@@ -43,16 +44,17 @@ void Pipeline::flush() {
 void Pipeline::add_message(const node::MessageReply& message, Protocol protocol) {
   const size_t before = messages_.own_bytes();
   messages_.add(message, protocol);
-  // Until it is counted anew: one message can go to thousands.
+  // The message is charged at once, without waiting for the next count, since one message can go to
+  // thousands of subscribers.
   budget_.buffer_bytes += messages_.own_bytes() - before;
   if (!gather_.is_streaming()) messages_.place(output_);
-  // Nothing holds a publisher back for a subscriber, so one that is too far behind is closed.
+  // Publishers never wait for a subscriber, so a subscriber that is too far behind is disconnected.
   const size_t bytes_max =
       budget_.is_exhausted() ? Budget::kMediumBytesMax : limits_.output_bytes_max;
   if (messages_.bytes() > bytes_max) overflow();
 }
 
-// A socket that takes no more keeps one slice, which is all that is copied for a subscriber.
+// Messages are sent in slices, so a subscriber whose socket is full has a copy of only one slice.
 std::string Pipeline::take_message_slice() {
   return messages_.take_slice(output_, node::kSmallBytesMax);
 }
@@ -77,7 +79,7 @@ void Pipeline::on_output_freed(size_t held_bytes) {
 }
 
 void Pipeline::check_output() {
-  // The reply of a whole collection can be larger than the limit, and has a permit.
+  // Answers with a permit do not count, since the reply of a whole collection can exceed the limit.
   if (answer_bytes() > limits_.output_bytes_max + permitted_answer_bytes()) overflow();
 }
 
@@ -125,7 +127,8 @@ void Pipeline::write(Entry& front) {
   } else {
     render(front.rendering, reply, ReplyWriter(output_, front.protocol));
   }
-  // Errors such as WRONGTYPE arise only here, from a reply that is none.
+  // The written text is counted, since errors such as WRONGTYPE arise only when a reply is
+  // rendered.
   count(front.command, std::string_view(output_).substr(begin));
 }
 
