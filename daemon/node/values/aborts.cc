@@ -9,7 +9,7 @@
 namespace torc::node {
 
 bool aborts(std::string_view error) {
-  // Their codes are those of Redis.
+  // These errors are listed one by one, since their codes alone do not tell them from others.
   constexpr auto kOthers = std::to_array<std::string_view>(
       {kReservedKey, kUnnamedKey, kOnlyMemoryUsage, kOverwritesCausalKey, kDamagedCollection,
        kReservedChannelError, kNoRoomOnDisks});
@@ -18,7 +18,7 @@ bool aborts(std::string_view error) {
 }
 
 bool is_in_scripts_of_redis(std::string_view command) {
-  // Those without the flag "noscript" in its answer to COMMAND.
+  // These commands lack the flag "noscript" in Valkey's answer to COMMAND.
   // clang-format off
   constexpr auto kNames = std::to_array<std::string_view>({
       "ASKING", "CLUSTER", "COMMAND", "FLUSHALL", "FLUSHDB", "LASTSAVE", "LOLWUT", "MIGRATE",

@@ -23,7 +23,7 @@ class Arguments {
   std::string_view operator[](size_t i) const {
     return bytes_.substr(spans_[i].offset, spans_[i].size);
   }
-  // Without the first so many.
+  // Returns the arguments from number `first` on.
   Arguments from(size_t first) const { return {bytes_, spans_.subspan(first)}; }
 
  private:
@@ -31,10 +31,11 @@ class Arguments {
   std::span<const Span> spans_;
 };
 
-// The arguments from number `first` on, in one string.
+// Packs the arguments from number `first` on into one string.
 std::string pack_words(const Arguments& arguments, size_t first = 0);
 
-// The inverse; without words if the bytes are anything else. They must outlive it.
+// UnpackedWords is the inverse of pack_words(). It has no words if the bytes are malformed. The
+// bytes must outlive it.
 class UnpackedWords {
  public:
   explicit UnpackedWords(std::string_view packed);

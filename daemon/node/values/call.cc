@@ -42,7 +42,7 @@ bool Call::spend(uint64_t work) {
 }
 
 void Call::limit_work() {
-  // A command can name one large key a million times.
+  // Even a single command needs a limit, since it can name one large key a million times.
   if (keyspace.work - work_before_ > kAllWorkMax) refuse(kTooMuchWork);
 }
 
@@ -138,7 +138,8 @@ void Call::store(size_t i, ValueType type, CollectionWriter collection) {
       return fail("TOOBIG the command would store a new " + std::string(storage::name_of(type)) +
                   " of more than " + std::to_string(bytes_max >> 20) + " MiB");
     }
-    // By their bytes too, so that a transaction ends before it has made many of that size.
+    // The work depends on the bytes too, so that a transaction is stopped before it has made many
+    // collections of that size.
     const uint64_t work = kWorkToConvertElement * storage::count_elements(*bytes);
     if (!spend(std::max<uint64_t>(work, bytes->size() / 2))) return;
     if (!reserve(Footprint::kCopiesOfNewValue * bytes->size())) return;
@@ -180,7 +181,7 @@ void Call::copy(size_t from, Key& to) {
   put(to, source.state);
   to.copied_from = source.key_of_pages();
   to.new_entries = 1;
-  to.was_there = false;  // Valkey calls it new in any case
+  to.was_there = false;  // Valkey notifies the copy as new in any case.
 }
 
 void Call::check_copy(const KeyState& state) {
@@ -216,7 +217,8 @@ void Call::expect_listing(uint64_t bytes_min, uint64_t likely_bytes) {
   const size_t bytes = std::min(likely_bytes, keyspace.room);
   if (keyspace.returned_bytes_max == 0 ||
       keyspace.answer_bytes() + keyspace.withheld_bytes + bytes <= keyspace.returned_bytes_max) {
-    // What stays untouched costs nothing, and to grow would copy all.
+    // The reply is reserved generously: untouched memory costs nothing, and growing would copy it
+    // all.
     return out_.reserve(bytes + bytes / 8);
   }
   keyspace.withheld_bytes += bytes;
@@ -238,7 +240,7 @@ void Call::show(std::string_view text) {
   reveal();
   if (out_.size() + text.size() > keyspace.room)
     fail(keyspace.is_listing ? kListsTooMuch : kTooMuch);
-  // A listing has the permit of its client.
+  // A listing is covered by the permit of its client.
   if (keyspace.waiter != nullptr && !keyspace.is_listing)
     reserve(keyspace.answer_bytes() + out_.size() + text.size());
   if (!failed()) reply.bulk(text);

@@ -13,15 +13,15 @@
 
 namespace torc::node {
 
-// Empty if it covers nothing.
+// Returns the context as text, which is empty if it covers no write.
 std::string encode_context(const storage::VersionVector& seen, std::string_view key);
-// The inverse; nullopt for anything else.
+// Returns the inverse of encode_context(), or nullopt for any other text.
 std::optional<storage::VersionVector> decode_context(std::string_view text, std::string_view key);
 
-// What a causal read answers. `record` holds no plain value that lives.
+// Returns the answer to a causal read. REQUIRES: `record` has no live plain value.
 CausalReply causal_reply(std::string_view key, const storage::RecordView& record,
                          uint64_t past_ms = 0);
-// The error for a command of the other kind.
+// Returns the error for a plain command on a causal key, or for a causal command on a plain key.
 std::string wrong_type_text(bool is_causal);
 
 }  // namespace torc::node

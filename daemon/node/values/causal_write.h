@@ -10,8 +10,8 @@
 
 namespace torc::node {
 
-// A key gets many values when its writers pass on no context. At so many there is a warning in the
-// log; at kSiblingsMax its writes are refused.
+// A key gets many values when its writers pass on no context. At so many values the daemon logs a
+// warning, and beyond kSiblingsMax it refuses the key's writes.
 constexpr size_t kSiblingsWarned = 25;
 
 struct CausalWritten {
@@ -20,17 +20,19 @@ struct CausalWritten {
   std::string warning{};
 };
 
-// One for each value, with the dots from `number` on; or those that were sent before.
+// Returns an update for each value of the request, with dots that count from `number`. A retry gets
+// the updates that were sent before.
 std::expected<std::vector<storage::Update>, ErrorReply> updates_of(const CausalPutRequest& request,
                                                                    const storage::Version& ballot,
                                                                    uint32_t number, bool is_logged);
 
-// After an error `value` is to be thrown away.
+// Applies the updates to `value`. After an error, the caller must discard `value`.
 std::expected<CausalWritten, ErrorReply> write_causal(const CausalPutRequest& request,
                                                       const std::vector<storage::Update>& updates,
                                                       storage::CausalValue& value);
 
-// Whether it logs an update that no owner takes any more; `closed_by_all` as in RunFacts.
+// Returns true if the record's log has an update that is so old that no owner takes it any more.
+// `closed_by_all` is as in KeyRun.
 bool can_trim(const storage::RecordView& record, uint64_t closed_by_all);
 
 }  // namespace torc::node

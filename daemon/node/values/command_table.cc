@@ -238,7 +238,8 @@ constexpr auto kRowsByName = [] {
 
 constexpr uint64_t kWorkOfCall = 100;
 
-// Of the keys that it only looks up, or whose values it answers.
+// Adds a `keymiss` event for each absent key that the command only looks up, or whose value it
+// answers.
 void notify_misses(const ValueCommand& command, Call& call) {
   constexpr auto kReadFirst =
       std::to_array<std::string_view>({"COPY", "GEORADIUS", "GEORADIUSBYMEMBER", "GETDEL", "GETEX",

@@ -1,6 +1,6 @@
-// The table of the commands that work on values: each is one row, and one pure function in types/.
-// They run alone, in MULTI and in scripts. Those about a connection or the cluster are in
-// resp/commands.cc.
+// The table of the commands that work on values. Each command is one row here, and one pure
+// function in types/. They run alone, in MULTI and in scripts. The commands about a connection or
+// the cluster are in resp/commands.cc.
 #pragma once
 
 #include <span>
@@ -13,25 +13,25 @@
 
 namespace torc::node {
 
-// Which words of a command are keys.
+// KeyPlaces tells which words of a command are keys.
 struct KeyPlaces {
-  int first = 0;  // 0: none
-  int last = 0;   // negative: counted from the end
+  int first = 0;  // This is 0 if no key has a fixed place.
+  int last = 0;   // A negative number counts from the end.
   int step = 0;
-  int count_at = 0;             // this word says how many further keys follow it; 0: none does
-  int counted_step = 1;         // from one of those to the next
-  bool follow_streams = false;  // they are the first half of the words behind STREAMS
+  int count_at = 0;      // Unless this is 0, that word tells how many further keys follow it.
+  int counted_step = 1;  // Those further keys are so many words apart.
+  bool follow_streams = false;  // The keys are the first half of the words behind STREAMS.
 
   bool are_movable() const { return count_at != 0 || follow_streams; }
 };
 
 struct CommandFacts {
-  std::string_view name;   // in capitals
-  int arity;               // with the name; negative: at least so many
-  std::string_view flags;  // as in the answer to COMMAND
+  std::string_view name;  // The name is in capitals.
+  int arity;              // The arity counts the name. A negative one means at least so many words.
+  std::string_view flags;  // The flags are written as in the answer to COMMAND.
   KeyPlaces keys;
-  std::string_view group;    // as Redis's ACL names it
-  std::string_view summary;  // for people
+  std::string_view group;    // The group has the name that Redis's ACL gives it.
+  std::string_view summary;  // The summary is shown to users.
 
   bool takes(size_t words) const {
     const auto given = static_cast<int64_t>(words);
@@ -41,21 +41,22 @@ struct CommandFacts {
   bool writes() const { return flags.starts_with("write"); }
   bool publishes() const { return name.ends_with("PUBLISH"); }
   bool has_keys() const { return keys.first != 0 || keys.are_movable(); }
-  // The numbers of the words that are keys. Where their count is wrong, those are left out.
+  // Returns the numbers of the words that are keys. Counted keys are left out if their count is
+  // invalid.
   std::vector<size_t> keys_in(const Arguments& arguments) const;
 };
 
 struct ValueCommand : CommandFacts {
   void (*function)(Call&);
-  Outlook (*outlook)(const Arguments&) = nullptr;  // null: its flags tell all
+  Outlook (*outlook)(const Arguments&) = nullptr;  // This is null if the flags tell everything.
 };
 
 std::span<const ValueCommand> value_commands();
-// Ignores case; nullptr if there is none.
+// Returns the command of this name, whose case is ignored, or null if there is none.
 const ValueCommand* find_value_command(std::string_view name);
 
-// Writes the reply to `out`, which is empty, or returns the error. REQUIRES: it takes so many
-// words.
+// Runs the command. It writes the reply to `out`, or returns the error. REQUIRES: `out` is empty,
+// and the command takes so many words.
 std::string run_call(const ValueCommand& command, const Arguments& arguments, Caller& caller,
                      Keyspace& keyspace, std::string& out);
 

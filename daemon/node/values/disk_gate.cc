@@ -10,7 +10,7 @@ namespace torc::node {
 namespace {
 
 bool adds_data(const CommandFacts& command, Call& call) {
-  // Valkey refuses these, but they are how reliable queues take a job.
+  // Valkey refuses these commands, but reliable queues need them to take a job.
   constexpr auto kMoves =
       std::to_array<std::string_view>({"BLMOVE", "BRPOPLPUSH", "LMOVE", "RPOPLPUSH"});
   if (!command.flags.contains("denyoom") || std::ranges::contains(kMoves, command.name))

@@ -9,12 +9,12 @@ namespace torc::node {
 class Call;
 struct CommandFacts;
 
-// Aborts all steps (aborts.h). The coordinator answers them with an error of its own.
+// This error aborts all steps (aborts.h). The coordinator replaces it with an error of its own.
 constexpr const char* kNoRoomOnDisks = "DISKFULL the command would add data";
 
 struct DiskGate {
   Admission admission = Admission::kAll;
-  bool has_removed = false;  // the step that runs now has made a write that adds no data
+  bool has_removed = false;  // The running step has made a write that adds no data.
   bool has_refused = false;
 
   // REQUIRES: the admission is less than kAll, and the command has not run yet.

@@ -19,7 +19,7 @@ void set_expiry(Key& key, const Expiry& expiry, Keyspace& keyspace) {
   if (std::exchange(key.state.expires_at_ms, time) == time || time == 0) return;
   keyspace.has_read_time |= expiry.at_ms.has_value();
   keyspace.has_begun_lifetime |= expiry.in_ms.value_or(0) > 0;
-  // Else the later steps would still find the value.
+  // The value is removed at once, or the later steps would still find it.
   if (time <= keyspace.now_ms) key.state = {};
 }
 

@@ -8,20 +8,20 @@
 
 namespace torc::node {
 
-// The longest time from now on, in milliseconds. Leaves room for the time that it is added to.
+// This is the longest lifetime, in milliseconds. It leaves room for adding the present time.
 constexpr int64_t kExpiryMsMax = INT64_MAX - (int64_t{1} << 42);
 
-// At most one of the two; neither: never.
+// At most one of the two members is set. If neither is, the key never expires.
 struct Expiry {
   std::optional<int64_t> in_ms{};
-  std::optional<int64_t> at_ms{};  // since the Unix epoch
+  std::optional<int64_t> at_ms{};  // This counts from the Unix epoch.
 
   bool is_never() const { return !in_ms && !at_ms; }
-  // As KeyState::expires_at_ms.
+  // Returns the time in the form of KeyState::expires_at_ms.
   uint64_t time_in(const Keyspace& keyspace) const;
 };
 
-// A time that has passed deletes the key. REQUIRES: it has a value.
+// Sets the key's expiry. A time that has passed deletes the key. REQUIRES: the key has a value.
 void set_expiry(Key& key, const Expiry& expiry, Keyspace& keyspace);
 
 }  // namespace torc::node

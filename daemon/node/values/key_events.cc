@@ -7,8 +7,8 @@
 namespace torc::node {
 namespace {
 
-// Each behind the letter of its class; subscribers get its first word. Their places are a part of
-// the protocol: add at the end.
+// Each name stands behind the letter of its class, and subscribers get its first word. The indexes
+// are a part of the protocol, so add new events at the end.
 // clang-format off
 constexpr auto kEvents = std::to_array<std::string_view>({
     "nnew", "mkeymiss", "xexpired",
@@ -24,7 +24,7 @@ constexpr auto kEvents = std::to_array<std::string_view>({
 });
 // clang-format on
 
-// What the letter A stands for: all before n.
+// The letter A stands for all classes before n.
 constexpr EventClasses kUsualEvents = event_class('n') - 1;
 
 }  // namespace
@@ -42,7 +42,7 @@ std::string letters_of(EventClasses classes) {
   std::string letters;
   if ((classes & kUsualEvents) == kUsualEvents) {
     letters = "A";
-    classes &= ~(kUsualEvents | event_class('n'));  // Valkey shows no n beside it
+    classes &= ~(kUsualEvents | event_class('n'));  // Valkey shows no n beside an A.
   }
   for (const char letter : kEventLetters) {
     if ((classes & event_class(letter)) != 0) letters += letter;

@@ -107,7 +107,7 @@ void write_library_counts(const pb::Libraries& libraries, ReplyWriter& writer) {
   for (const pb::Library& library : libraries.all()) functions += library.functions_size();
   writer.map(2);
   writer.bulk("running_script");
-  writer.null();  // none holds up the daemon
+  writer.null();  // No script ever blocks the daemon.
   writer.bulk("engines");
   writer.map(1);
   writer.bulk("LUA");

@@ -10,15 +10,16 @@
 
 namespace torc::node {
 
-// What a request of FUNCTION LOAD, RESTORE, DELETE or FLUSH asks for, or the error for its client.
-// It runs Lua, and can take seconds.
+// Returns the change that FUNCTION LOAD, RESTORE, DELETE or FLUSH asks for, or the error for its
+// client. It runs Lua, and can take seconds.
 std::expected<pb::LibraryChange, std::string> library_change_of(const ScriptRequest& request,
                                                                 uint64_t& work);
 
-// Makes such a change, which is serialized. The value of the outcome is the client's reply.
+// Applies a serialized pb::LibraryChange to the key. The value of the outcome is the client's
+// reply.
 pb::StepOutcome change_libraries(const std::string& serialized, Key& key);
 
-// The reply to FUNCTION LIST, DUMP or STATS.
+// Returns the reply to FUNCTION LIST, DUMP or STATS.
 std::string report_libraries(const pb::Libraries& libraries, const ScriptRequest& request);
 
 }  // namespace torc::node

@@ -13,14 +13,14 @@
 namespace torc::node {
 namespace {
 
-// Longer ones are no numbers, so that a value of many digits takes no time.
+// A longer text counts as no number, so that a value with very many digits takes no time to parse.
 constexpr size_t kFloatBytesMax = 5 * 1024 - 1;
 
-// The digits of a positive whole number, by Horner's rule from 29 bits at a time.
+// Returns the digits of a positive whole number. It uses Horner's rule, on 29 bits at a time.
 std::string digits_of(long double whole) {
   constexpr int kBits = 29;
-  constexpr uint64_t kBase = 1'000'000'000;  // above 2^kBits
-  std::vector<uint64_t> groups;              // the lowest first
+  constexpr uint64_t kBase = 1'000'000'000;  // The base must be above 2^kBits.
+  std::vector<uint64_t> groups;              // The lowest group comes first.
   int bits = 0;
   for (long double rest = std::frexp(whole, &bits); bits > 0; bits -= kBits) {
     const int shift = std::min(bits, kBits);
@@ -39,7 +39,7 @@ std::string digits_of(long double whole) {
   return text.erase(0, text.find_first_not_of('0'));
 }
 
-// As Redis writes them: 17 digits, without an exponent, and without zeros at the end.
+// Writes a number as Redis does: with 17 decimals, without an exponent, and without trailing zeros.
 std::string to_text(long double number) {
   // No long double of that size has a fraction. Near 1e300, to_chars() takes 35 times as long as
   // for a small number.
@@ -86,7 +86,7 @@ std::optional<double> parse_score(std::string_view number) {
 std::optional<double> parse_loose_score(std::string_view number) {
   if (number.size() > kFloatBytesMax) return std::nullopt;
   const std::string text(number);
-  // strtod() would take blanks before it, and hexadecimal digits.
+  // strtod() would accept leading blanks and hexadecimal numbers.
   if (std::isspace(static_cast<unsigned char>(text[0])) != 0 || text.contains('x') ||
       text.contains('X'))
     return std::nullopt;

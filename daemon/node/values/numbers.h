@@ -12,14 +12,15 @@ constexpr const char* kNotAFloat = "ERR value is not a valid float";
 constexpr const char* kOverflow = "ERR increment or decrement would overflow";
 constexpr const char* kNoFiniteSum = "ERR increment would produce NaN or Infinity";
 
-// Of INCRBYFLOAT.
+// Parses a number as INCRBYFLOAT does.
 std::optional<long double> parse_float(std::string_view number);
-// Nullopt beyond the range of a double: there a number has thousands of digits, and takes a
+// Returns nullopt beyond the range of a double, where a number has thousands of digits and takes a
 // millisecond to write.
 std::optional<std::string> float_text(long double number);
 
 std::optional<double> parse_score(std::string_view number);
-// Of a range of scores: also empty, or out of range.
+// Parses a bound of a range of scores. Unlike parse_score(), it accepts an empty text and a number
+// that is out of range.
 std::optional<double> parse_loose_score(std::string_view number);
 
 }  // namespace torc::node

@@ -31,7 +31,7 @@ std::string reach_key(Database database, std::string_view name, const Caller& ca
            std::to_string(TransactionRequest::kKeyBytesMax >> 20) + " MiB together";
   }
   if (Waiter* const waiter = keyspace.waiter) {
-    // The keyspace, the guesses and the next run each list it.
+    // The key is listed three times: by the keyspace, by the guesses, and by the next run.
     constexpr size_t kLists = 3;
     constexpr size_t kEntryBytes = 130;
     waiter->footprint.key_bytes += kLists * (kEntryBytes + stored.size());

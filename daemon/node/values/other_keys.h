@@ -8,8 +8,9 @@
 
 namespace torc::node {
 
-// Returns the error if the caller may not use the key. Else Keyspace::find() has it afterwards: if
-// it was not read, as an absent one. The run is then void, but goes on to name further keys.
+// Makes a key available to Keyspace::find(), or returns the error if the caller may not use it. A
+// key that was not read is guessed, or taken as absent. The run is then void, but it goes on, to
+// name further keys.
 std::string reach_key(Database database, std::string_view name, const Caller& caller,
                       Keyspace& keyspace);
 

@@ -12,9 +12,9 @@
 namespace torc::node::outlooks {
 namespace {
 
-constexpr size_t kFewWordsMax = 1024;  // their answers have less than 8 KiB
+constexpr size_t kFewWordsMax = 1024;  // The reply to so many words has less than 8 KiB.
 
-// What `read` makes of the words, or the error for the client.
+// Returns what `read` makes of the words, or the error for the client.
 template <typename Read>
 auto read_words(const Arguments& arguments, Read read)
     -> std::expected<std::invoke_result_t<Read, Call&>, std::string> {
@@ -27,7 +27,7 @@ auto read_words(const Arguments& arguments, Read read)
   return result;
 }
 
-// Nullopt if the words are wrong: then it runs at once, and says why.
+// Returns nullopt if the words are invalid. The command then runs at once, and reports the error.
 template <typename Read>
 std::optional<Blocking> blocking_in(const Arguments& arguments, Read read) {
   auto blocking = read_words(arguments, read);

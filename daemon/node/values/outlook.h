@@ -1,5 +1,5 @@
 // Outlook: what the words of a command tell before it runs, beyond the flags of its row. A session
-// chooses the request by it, and checks rights and limits. Pure.
+// uses it to choose the kind of request, and to check rights and limits. Pure.
 #pragma once
 
 #include <cstddef>
@@ -13,34 +13,35 @@
 
 namespace torc::node {
 
-// How a command waits when it is alone and finds nothing.
+// Blocking tells how a command waits when it runs alone and finds nothing.
 struct Blocking {
-  int64_t timeout_ms = 0;  // 0: never
-  size_t first_key = 0;    // the word of the first key that it waits for
+  int64_t timeout_ms = 0;  // 0 means that it waits for ever.
+  size_t first_key = 0;    // This word is the first key that the command waits for.
   size_t keys = 0;
-  std::string line{};  // as in BlockingRequest
+  std::string line{};  // This is as in BlockingRequest.
 };
 
 struct Outlook {
-  std::string error{};           // its answer whatever the keys hold; empty: it has to run
-  bool is_refused = false;       // that error discards a transaction, as a wrong arity does
-  std::string_view value{};      // the string that it brings
-  size_t compared_bytes = 0;     // of a second one, that the key must have
-  Expiry expiry{};               // of a blind set
-  bool only_reads = false;       // though its row says that it writes
-  bool reveals = false;          // it is refused without the right to read
-  bool has_large_reply = false;  // it writes, and its reply can be as large as a value
-  bool replaces = false;         // all its keys, and needs none of their values
-  bool is_blind_set = false;     // it stores `value` with `expiry`, and answers OK
+  std::string error{};        // If this is not empty, it is the answer whatever the keys contain.
+  bool is_refused = false;    // That error discards a transaction, as a wrong arity does.
+  std::string_view value{};   // The command brings this string to be stored or compared.
+  size_t compared_bytes = 0;  // It brings a second string of this size, which the key must match.
+  Expiry expiry{};            // A blind set stores its value with this expiry.
+  bool only_reads = false;    // The command only reads, although its row says that it writes.
+  bool reveals = false;       // The command is refused without the right to read.
+  bool has_large_reply = false;  // The command writes, and its reply can be as large as a value.
+  bool replaces = false;      // The command replaces all its keys, and needs none of their values.
+  bool is_blind_set = false;  // The command stores `value` with `expiry`, and answers OK.
   std::optional<Blocking> blocking{};
 };
 
-// The last column of command_table.cc. REQUIRES: the command takes so many words.
+// These functions are the last column of command_table.cc. REQUIRES: the command takes so many
+// words.
 namespace outlooks {
 
 Outlook bitfield(const Arguments& arguments);
 Outlook blocking_pop(const Arguments& arguments);
-Outlook brings_value(const Arguments& arguments);  // as its third word
+Outlook brings_value(const Arguments& arguments);  // The value is the command's third word.
 Outlook del(const Arguments& arguments);
 Outlook delex(const Arguments& arguments);
 Outlook exchange(const Arguments& arguments);
@@ -51,7 +52,7 @@ Outlook incr(const Arguments& arguments);
 Outlook incrbyfloat(const Arguments& arguments);
 Outlook mset(const Arguments& arguments);
 Outlook msetex(const Arguments& arguments);
-Outlook per_field(const Arguments& arguments);  // it answers with a small number for each
+Outlook per_field(const Arguments& arguments);  // The reply has a small number for each field.
 Outlook set(const Arguments& arguments);
 Outlook setex(const Arguments& arguments);
 Outlook setrange(const Arguments& arguments);

@@ -17,7 +17,8 @@ namespace {
 
 using Names = std::vector<std::string>;
 
-// Null: the call has failed. `round` tells the questions of one call apart.
+// Returns the daemon's answer, or null if the call has failed. `round` tells the questions of one
+// call apart.
 template <typename Answer>
 const Answer* ask(Call& call, Request question, uint64_t round = 0) {
   call.reveal();
@@ -47,7 +48,7 @@ std::string pattern_at(Call& call, size_t i) {
   return {};
 }
 
-// Those of the caller's database.
+// Visits the keys of the caller's database that the steps have written.
 template <typename Visit>
 void for_each_written(Call& call, Visit visit) {
   Keyspace& keyspace = call.keyspace;
@@ -59,7 +60,7 @@ void for_each_written(Call& call, Visit visit) {
   keyspace.work += keyspace.keys.size() + keyspace.lacking.size();
 }
 
-// What a scan finds, as the steps see it.
+// Listing has the keys that a scan finds, corrected by the writes of the steps.
 class Listing {
  public:
   Listing(Call& call, std::string_view pattern, std::optional<ValueType> type = {})
@@ -67,8 +68,8 @@ class Listing {
 
   void add(const ScanReply& found) {
     for (const std::string& name : found.keys) add(name);
-    // Only a read tells whether these exist, and that could wait for the locks of this very run.
-    // So they become keys of it.
+    // Only a read tells whether a key with an intent exists, and that read could wait for the locks
+    // of this very run. So these keys become keys of the run.
     for (const std::string& name : found.locked) {
       call_.fail(
           reach_key(call_.database(), storage::plain_name(name), call_.caller(), call_.keyspace));
@@ -76,7 +77,8 @@ class Listing {
     }
   }
 
-  // At the end of the scan: the keys that no owner lists yet.
+  // Adds the keys that the steps have created, which no owner lists yet. Called at the end of the
+  // scan.
   void add_new() {
     const VisibleKeys visible = visible_keys(call_);
     for_each_written(call_, [&](const Key& key) {
@@ -166,7 +168,8 @@ void random_key(Call& call) {
   if (found == nullptr) return;
   Listing listing(call, "*");
   listing.add(*found);
-  // The steps may have deleted that one, or made the only ones.
+  // The steps may have deleted the key that was found, or have created the only keys, so a scan
+  // follows if necessary.
   ScanRequest next = scan_of(call);
   next.count = 1000;
   for (uint64_t round = 1; listing.names.empty(); ++round) {
@@ -231,7 +234,7 @@ void pubsub(Call& call) {
   answer->text.size() > call.keyspace.room ? call.fail(kTooMuch) : call.reply.raw(answer->text);
 }
 
-// resp/commands.cc has what COMMAND tells of them.
+// resp/commands.cc has what COMMAND reports about these commands.
 constexpr auto kQuestions = std::to_array<ValueCommand>({
     {{"DBSIZE", 1, "readonly", {}, {}, {}}, count_keys},
     {{"INFO", -1, "readonly", {}, {}, {}}, info},

@@ -1,6 +1,6 @@
 // The commands that ask about the whole cluster, as steps and scripts call them: KEYS, SCAN,
-// RANDOMKEY, DBSIZE, INFO and PUBSUB. The daemon answers (waiter.h), and what the steps have
-// written is laid over that. Pure.
+// RANDOMKEY, DBSIZE, INFO and PUBSUB. The daemon answers the question (waiter.h), and the answer is
+// then corrected by what the steps have written. Pure.
 #pragma once
 
 #include <string_view>
@@ -9,7 +9,7 @@
 
 namespace torc::node {
 
-// Ignores case; nullptr if there is none.
+// Returns the command of this name, whose case is ignored, or null if there is none.
 const ValueCommand* find_question(std::string_view name);
 
 }  // namespace torc::node

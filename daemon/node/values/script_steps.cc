@@ -52,7 +52,7 @@ pb::StepOutcome run_on_scripts(const ScriptRequest& request, const pb::Step& ste
     key.is_written = true;
     outcome.set_removes_code(true);
   } else if (key.state.value) {
-    work += key.state.value->size() / 2;  // for the digests
+    work += key.state.value->size() / 2;  // Computing the digests takes this work.
     for (const std::string_view script : storage::scripts_in(*key.state.value))
       scripts.emplace(sha_of(script), script);
   }
@@ -118,7 +118,8 @@ bool flushes_scripts(const pb::Step& step) {
 }
 
 pb::StepOutcome run_script_request(const pb::Step& step, Key& key, Keyspace& keyspace) {
-  // To compile, or to go through all that is stored, can take long.
+  // The step needs another thread, since compiling, or going through all stored code, can take
+  // long.
   keyspace.is_cut_short |= keyspace.is_hurried;
   if (keyspace.is_cut_short) return {};
   keyspace.work += work_to_parse(key);

@@ -1,5 +1,5 @@
-// SCRIPT and FUNCTION as steps of a transaction, on the reserved key that holds the scripts or the
-// libraries. So they happen with its other commands, or not at all. Pure.
+// SCRIPT and FUNCTION as steps of a transaction, on the reserved key that stores the scripts or the
+// libraries. So they take effect together with its other commands, or not at all. Pure.
 #pragma once
 
 #include <map>
@@ -9,17 +9,19 @@
 
 namespace torc::node {
 
-// The reserved key that it is about.
+// Returns the reserved key that the request reads or changes.
 std::string key_of(const ScriptRequest& request);
-// With one step SCRIPT_REQUEST.
+// Returns a request with one step of the kind SCRIPT_REQUEST.
 StepsRequest as_step(ScriptRequest request);
 bool flushes_scripts(const pb::Step& step);
 
 pb::StepOutcome run_script_request(const pb::Step& step, Key& key, Keyspace& keyspace);
-// An FCALL behind a change of the libraries, which finds its code in their key.
+// Runs an FCALL that follows a change of the libraries, and therefore takes its code from their
+// key.
 pb::StepOutcome run_function_in(const pb::Step& step, const Key& key, Keyspace& keyspace);
 
-// The reply to SCRIPT, after its change if it is one. `scripts` are by digest.
+// Returns the reply to SCRIPT. `scripts` are keyed by digest, and already include the request's
+// change.
 std::string script_reply(const std::map<std::string, std::string>& scripts,
                          const ScriptRequest& request);
 

@@ -16,9 +16,10 @@
 namespace torc::node::lua {
 namespace {
 
-constexpr size_t kEntryBytes = 256;  // besides the text and the bytecode
+// A cache entry takes this much beside its text and its bytecode.
+constexpr size_t kEntryBytes = 256;
 
-// Whether a first line such as "#!lua flags=no-writes" forbids writes.
+// Returns whether a first line such as "#!lua flags=no-writes" forbids writes, or its error.
 std::expected<bool, std::string> read_shebang(std::string_view line) {
   constexpr std::string_view kOption = "flags=";
   const auto refuse = [](const std::string& why, std::string_view word) {
@@ -46,7 +47,7 @@ std::expected<bool, std::string> read_shebang(std::string_view line) {
   }
 }
 
-// The name in the first line of a library: "#!lua name=mine".
+// Returns the name in a library's first line, such as "#!lua name=mine".
 std::expected<std::string, std::string> read_library_name(std::string_view code) {
   constexpr std::string_view kOption = "NAME=";
   constexpr const char* kInvalid = "ERR Invalid library metadata";
@@ -73,14 +74,15 @@ std::expected<std::string, std::string> read_library_name(std::string_view code)
   return std::unexpected("ERR Engine '" + escaped(engine.substr(2), 64) + "' not found");
 }
 
-// Pushes the function; else returns the error.
+// Pushes the compiled function, or else returns the error.
 std::string parse_code(lua_State* state, std::string_view code, bool is_library) {
   const std::string prefix =
       is_library ? "ERR Error compiling function: " : "ERR Error compiling script (new function): ";
   if (code.starts_with(LUA_SIGNATURE[0])) return prefix + "bytecode is not taken";
-  // The parser holds strings that the collector does not know of.
+  // The collector is stopped, since the parser uses strings that the collector does not know of.
   lua_gc(state, LUA_GCSTOP, 0);
-  // In pieces, since some long expressions take it quadratic time.
+  // The parser gets the code in pieces, with a check of the limits before each, since some long
+  // expressions take it quadratic time.
   const auto next_piece = [](lua_State* reading, void* unread, size_t* size) {
     constexpr size_t kPieceBytes = 4096;
     std::string_view& rest = *static_cast<std::string_view*>(unread);
@@ -107,7 +109,7 @@ Compiled compile_anew(Snapshot& snapshot, std::string_view script, bool is_libra
     const auto is_read_only = read_shebang(script.substr(0, end));
     if (!is_read_only) return {.error = is_read_only.error()};
     compiled.is_read_only = *is_read_only;
-    script.remove_prefix(end);  // the lines keep their numbers
+    script.remove_prefix(end);  // The newline stays, so the lines keep their numbers.
   }
   uint64_t work = script.size();
   const Sandbox sandbox(snapshot, work);
@@ -125,7 +127,7 @@ Compiled compile_anew(Snapshot& snapshot, std::string_view script, bool is_libra
 }
 
 void make_image(Snapshot& snapshot, Compiled& compiled) {
-  // Smaller ones load in the time that the image would save, and larger ones do not fit.
+  // Smaller bytecode loads as quickly as an image is copied, and larger does not fit the arena.
   constexpr size_t kBytecodeMin = 4 << 10;
   constexpr size_t kBytecodeMax = 128 << 10;
   const std::string& bytecode = compiled.bytecode;
@@ -144,7 +146,7 @@ bool is_plain_name(std::string_view name) {
 }
 
 const Compiled& Compiler::compile(std::string_view script, bool is_library) {
-  // By its first line, no text compiles both as a script and as a library.
+  // Because of its first line, no text compiles both as a script and as a library.
   const auto found = known_.find(script);
   if (found != known_.end() && found->second.library.empty() != is_library) return found->second;
   Compiled compiled = compile_anew(snapshot_, script, is_library);
@@ -152,7 +154,8 @@ const Compiled& Compiler::compile(std::string_view script, bool is_library) {
   make_image(snapshot_, compiled);
   const size_t bytes =
       kEntryBytes + script.size() + compiled.bytecode.size() + compiled.image.size();
-  // The scripts that are still in use come back at the price of one compilation each.
+  // A full cache is emptied. The scripts that are still in use come back at the price of one
+  // compilation each.
   if (bytes_ + bytes > bytes_max_) {
     known_.clear();
     bytes_ = 0;

@@ -33,7 +33,7 @@ void push_aggregate(lua_State* state, char mark, int count, std::string_view& re
   if (mark != '*') wrap_top(state, mark == '%' ? "map" : "set");
 }
 
-// Pushes that field of the table on top of the stack, if it has this type.
+// Pushes this field of the table on top of the stack, and returns true, if it has this type.
 bool push_field(lua_State* state, const char* field, int type) {
   lua_pushstring(state, field);
   lua_rawget(state, -2);
@@ -42,7 +42,7 @@ bool push_field(lua_State* state, const char* field, int type) {
   return false;
 }
 
-// The pairs of the table on top of the stack, or only their keys.
+// Writes the pairs of the table on top of the stack, or only their keys.
 void write_pairs(lua_State* state, const ReplyTarget& target, int depth, bool with_values) {
   size_t count = 0;
   for (lua_pushnil(state); lua_next(state, -2) != 0; lua_pop(state, 1)) ++count;
@@ -55,7 +55,7 @@ void write_pairs(lua_State* state, const ReplyTarget& target, int depth, bool wi
   }
 }
 
-// Up to the first nil.
+// Writes the table on top of the stack as an array, up to its first nil.
 void write_array(lua_State* state, const ReplyTarget& target, int depth) {
   const auto has = [state](int index) {
     lua_rawgeti(state, -1, index);
@@ -87,7 +87,7 @@ bool write_verbatim(lua_State* state, ReplyWriter writer) {
   return false;
 }
 
-// May leave values on the stack.
+// Writes the table on top of the stack. It may leave further values on the stack.
 void write_table(lua_State* state, const ReplyTarget& target, int depth) {
   ReplyWriter writer(target.out, target.protocol);
   if (push_field(state, "err", LUA_TSTRING)) return writer.error(text_at(state, -1));

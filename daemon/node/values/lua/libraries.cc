@@ -18,7 +18,7 @@ extern "C" {
 namespace torc::node::lua {
 namespace {
 
-// In the table on top of the stack, `guard` takes the place of a function. Its upvalues are that
+// Replaces a function of the table on top of the stack by `guard`. The guard's upvalues are that
 // function and _G.
 void put_guard(lua_State* state, const char* name, lua_CFunction guard) {
   lua_getfield(state, -1, name);
@@ -34,18 +34,20 @@ void remove_fields(lua_State* state, std::initializer_list<const char*> names) {
   }
 }
 
-// In the guard's own frame, so that errors name the function as the script has.
+// Runs the guarded function in the guard's own frame, so that errors name it as the script has.
 int run_guarded(lua_State* state) {
   return lua_tocfunction(state, lua_upvalueindex(1))(state);
 }
 
-// Lua has no read-only tables, so a script's _G is an empty one that stands for the globals. What
-// passes metatables by has to know that. These are about a guard's first argument.
+// Returns true if a guard's first argument is _G. Lua has no read-only tables, so a script's _G is
+// an empty table that stands for the globals, and functions that bypass metatables must allow for
+// that.
 bool is_globals(lua_State* state) {
   return lua_rawequal(state, 1, lua_upvalueindex(2)) != 0;
 }
 
-// REQUIRES: the guarded function does not hand that argument to the script.
+// Replaces a first argument _G by the real globals. REQUIRES: the guarded function does not hand
+// that argument to the script.
 void see_globals(lua_State* state) {
   if (!is_globals(state)) return;
   lua_pushvalue(state, LUA_GLOBALSINDEX);
@@ -65,7 +67,8 @@ uint64_t distance(int64_t from, int64_t to) {
   return static_cast<uint64_t>(std::max<int64_t>(to - from, 0));
 }
 
-// A string that exists already takes no allocation, which would be counted.
+// Charges for a function's results. A string that exists already needs no allocation, so its length
+// would not be counted otherwise.
 int guard_results(lua_State* state) {
   const int count = run_guarded(state);
   const bool is_text = count > 0 && lua_type(state, -1) == LUA_TSTRING;
@@ -84,7 +87,7 @@ int guard_raw_write(lua_State* state) {
   return is_globals(state) ? refuse_global(state) : run_guarded(state);
 }
 
-// Its upvalues are Lua's `next`, _G, and the guarded `next`, which other tables need not pay for.
+// This is `pairs`. Its upvalues are Lua's `next`, _G, and the guarded `next`, which only _G needs.
 int begin_pairs(lua_State* state) {
   luaL_checktype(state, 1, LUA_TTABLE);
   lua_pushvalue(state, lua_upvalueindex(is_globals(state) ? 3 : 1));
@@ -98,7 +101,7 @@ int guard_tonumber(lua_State* state) {
   return run_guarded(state);
 }
 
-// Lua's own count of the results can overflow.
+// The results are counted here, since Lua's own count can overflow.
 int guard_unpack(lua_State* state) {
   const auto length = static_cast<int>(length_of_table(state));
   const uint64_t count = distance(luaL_optint(state, 2, 1), luaL_optint(state, 3, length));
@@ -110,9 +113,10 @@ int guard_unpack(lua_State* state) {
 int guard_collectgarbage(lua_State* state) {
   constexpr size_t kBytesPerVisit = 8;
   const std::string_view option = luaL_optstring(state, 1, "collect");
-  // Its pace stays, since a full collection at each allocation would be counted nowhere.
+  // The collector's pace cannot be changed, since a full collection at each allocation would be
+  // work that is counted nowhere.
   if (option == "setpause" || option == "setstepmul") {
-    lua_pushinteger(state, LUAI_GCPAUSE);  // the default of both
+    lua_pushinteger(state, LUAI_GCPAUSE);  // This is the default of both.
     return 1;
   }
   if (option == "collect" || option == "step")
@@ -120,7 +124,8 @@ int guard_collectgarbage(lua_State* state) {
   return run_guarded(state);
 }
 
-// Calls the function at `index` with what is above it. A limit passes through.
+// Calls the function at `index` with the values above it as its arguments. Returns false after an
+// error, unless that is a limit, which is raised again.
 bool call_protected(lua_State* state, int index, int results) {
   const bool is_done = lua_pcall(state, lua_gettop(state) - index, results, 0) == 0;
   charge(state, 10);
@@ -142,7 +147,8 @@ int protected_call(lua_State* state) {
   return 2;
 }
 
-// Lua's own would run the handler inside the hook that has met a limit, where nothing is counted.
+// This is `xpcall`. Lua's own would run the handler inside the hook that has met a limit, where no
+// work is counted.
 int protected_call_with_handler(lua_State* state) {
   luaL_checkany(state, 2);
   lua_settop(state, 2);
@@ -211,7 +217,8 @@ int guard_foreachi(lua_State* state) {
   return run_guarded(state);
 }
 
-// Its upvalue is the script's order, or nil.
+// Compares two elements for `sort`, and counts the work. Its upvalue is the script's comparison
+// function, or nil.
 int compare_counted(lua_State* state) {
   charge(state,
          10 + (lua_type(state, 1) == LUA_TSTRING ? lua_objlen(state, 1) / kBytesPerWork : 0));
@@ -295,7 +302,8 @@ int open_coroutine(lua_State* state) {
 
 // ---- bit
 
-// The library negates the number of digits, which overflows for the lowest.
+// The number of digits is clamped, since the library negates it, which overflows for the lowest
+// integer.
 int guard_tohex(lua_State* state) {
   if (!lua_isnoneornil(state, 2)) {
     const double digits = luaL_checknumber(state, 2);
@@ -313,13 +321,14 @@ int open_bit(lua_State* state) {
 
 // ---- cjson, which has buffers of its own
 
-// The library's buffer doubles when it is full, so for a moment it has its text twice.
+// The library's buffer doubles when it is full, so for a moment its text is in memory twice.
 constexpr size_t kCopiesOfJson = 2;
 
-// The most that the value on top of the stack takes as JSON, without what a table contains.
+// Returns the most bytes that the value on top of the stack takes as JSON, not counting the
+// contents of a table.
 size_t json_bytes_of_top(lua_State* state) {
-  constexpr size_t kNumberBytesMax = 21;  // with 14 digits, a sign and an exponent
-  constexpr size_t kWordBytesMax = 5;     // of "false"
+  constexpr size_t kNumberBytesMax = 21;  // A number has 14 digits, a sign and an exponent.
+  constexpr size_t kWordBytesMax = 5;     // The longest word is "false".
   if (lua_type(state, -1) == LUA_TNUMBER) {
     const double number = std::fabs(lua_tonumber(state, -1));
     if (number >= 1e14 || number != std::trunc(number)) return kNumberBytesMax;
@@ -328,7 +337,7 @@ size_t json_bytes_of_top(lua_State* state) {
   if (lua_type(state, -1) != LUA_TSTRING) return kWordBytesMax;
   size_t bytes = 2;
   for (const uint8_t byte : text_at(state, -1)) {
-    const bool is_control = byte < 0x20 || byte == 0x7f;  // written as in \u0001
+    const bool is_control = byte < 0x20 || byte == 0x7f;  // Such a byte is written like \u0001.
     bytes += is_control ? 6 : byte == '"' || byte == '\\' || byte == '/' ? 2 : 1;
   }
   return bytes;
@@ -337,9 +346,10 @@ size_t json_bytes_of_top(lua_State* state) {
 // Adds the value on top of the stack to a text of so many bytes, and charges its work and its
 // memory. A table that stands in another many times counts each time.
 void charge_json(lua_State* state, int depth, size_t& bytes) {
-  constexpr int kDepthMax = 1000;  // the library refuses more
+  constexpr int kDepthMax = 1000;  // The library refuses deeper nesting.
   constexpr uint64_t kWorkOfValue = 20;
-  constexpr size_t kGapBytesMax = 50;  // the nulls that one element of a sparse array can bring
+  // One element of a sparse array can bring so many bytes of nulls.
+  constexpr size_t kGapBytesMax = 50;
   const size_t before = std::exchange(bytes, bytes + json_bytes_of_top(state) + 1);
   charge(state, kWorkOfValue + bytes - before);
   Sandbox::of(state).reserve(bytes, kCopiesOfJson * bytes);
@@ -382,15 +392,16 @@ int guard_decode(lua_State* state) {
   luaL_argcheck(state, lua_gettop(state) == 1, 1, "expected 1 argument");
   const std::string_view text = text_argument(state, 1);
   charge(state, text.size());
-  Sandbox::of(state).reserve(0, text.size());  // for the longest string that it could find
-  // The string changes only at a limit, after which the script does not go on.
+  // The library's buffer must fit the longest string that the text could contain.
+  Sandbox::of(state).reserve(0, text.size());
+  // The input is overwritten only at a limit, after which the script does not go on.
   return call_json(state, {const_cast<char*>(text.data()), text.size()});
 }
 
-// Without its settings, which could lift the limits.
+// Opens cjson without its settings, which could lift the limits.
 int open_cjson(lua_State* state) {
   luaopen_cjson(state);
-  // A buffer that it kept would lie outside the snapshot.
+  // A buffer that the library kept would lie outside the snapshot.
   lua_getfield(state, -1, "encode_keep_buffer");
   lua_pushboolean(state, 0);
   lua_call(state, 1, 0);
@@ -428,7 +439,7 @@ void push_environment(lua_State* state) {
   lua_pushvalue(state, LUA_GLOBALSINDEX);
   lua_setfield(state, -2, "__index");
   set_function(state, "__newindex", refuse_global);
-  // What getmetatable() shows, since the true one leads to the globals.
+  // getmetatable() shows this table, since the real metatable would lead to the globals.
   lua_newtable(state);
   set_function(state, "__index", miss_global);
   lua_setfield(state, -2, "__metatable");

@@ -9,11 +9,12 @@
 
 namespace torc::node::lua {
 
-// Fills the state's globals, and pushes the environment for a script: it reads them, and has no
-// others. Needs no Sandbox yet.
+// Fills the state's globals, and pushes the environment for a script, which can read these globals
+// and make no others. It needs no Sandbox yet.
 void open_libraries(lua_State* state);
 
-// Adds functions that only Redis has to the library on top of the stack. A call aborts the script.
+// Adds stubs for functions that only Redis has to the library on top of the stack. Calling one of
+// them aborts the script.
 void set_lacking(lua_State* state, const char* library, std::initializer_list<const char*> names);
 
 }  // namespace torc::node::lua

@@ -8,7 +8,8 @@
 namespace torc::node::lua {
 namespace {
 
-// The first byte of a value. The sizes of one type follow each other, each twice the one before.
+// A marker is the first byte of a value. The markers of one type are consecutive, and each stands
+// for twice the size of the one before.
 enum Marker : uint8_t {
   kFixMap = 0x80,
   kFixArray = 0x90,
@@ -28,7 +29,8 @@ enum Marker : uint8_t {
 
 constexpr uint64_t kWorkOfPackedValue = 10;
 
-// Writes into a block of Lua's, which it keeps on the stack: an error then leaks nothing.
+// MessageWriter writes into a block of Lua's memory, which it keeps on the stack, so an error leaks
+// nothing.
 class MessageWriter {
  public:
   explicit MessageWriter(lua_State* state) : state_(state), block_at_(lua_gettop(state) + 1) {
@@ -37,9 +39,9 @@ class MessageWriter {
 
   std::string_view bytes() const { return {block_.data(), size_}; }
 
-  // Takes the value on top of the stack.
+  // Writes the value on top of the stack, and pops it.
   void write_top(int depth = 0) {
-    constexpr int kDepthMax = 16;  // as in Redis, a deeper table becomes nil
+    constexpr int kDepthMax = 16;  // As in Redis, a deeper table becomes nil.
     charge(state_, kWorkOfPackedValue);
     const int type = lua_type(state_, -1);
     if (type == LUA_TSTRING) {
@@ -75,7 +77,8 @@ class MessageWriter {
     for (size_t i = bytes; i > 0; --i, number >>= 8) out[i] = static_cast<char>(number);
   }
 
-  // In the smallest size with so many bits. `marker` is that of the size `bytes`.
+  // Writes the number in the smallest size that has so many bits. `marker` belongs to the size
+  // `bytes`.
   void write_smallest(uint64_t marker, size_t bytes, uint64_t number, size_t bits) {
     for (; 8 * bytes < bits; bytes *= 2) ++marker;
     write_marked(marker, number, bytes);
@@ -103,7 +106,7 @@ class MessageWriter {
     std::ranges::copy(text, extend(text.size()));
   }
 
-  // One whose keys are 1 to n is an array, and so is an empty one.
+  // A table whose keys are 1 to n is written as an array, and so is an empty one.
   void write_table(int depth) {
     luaL_checkstack(state_, 4, "too many values to pack");
     size_t count = 0;
@@ -185,7 +188,7 @@ class MessageReader {
     return number;
   }
 
-  // With the sign of a number of so many bytes.
+  // Pushes the number, with its sign extended from so many bytes.
   void push_integer(uint64_t number, size_t bytes) {
     const size_t unused = 64 - 8 * bytes;
     lua_pushnumber(state_, static_cast<double>(static_cast<int64_t>(number << unused) >> unused));
@@ -196,7 +199,7 @@ class MessageReader {
     charge(state_, bytes / kBytesPerWork);
   }
 
-  // It grows as Redis's does, so that `#` finds the same end in an array with nils.
+  // The table grows as it does in Redis, so that `#` finds the same end in an array with nils.
   void push_table(size_t count, bool is_array) {
     luaL_checkstack(state_, 3, "the input is nested too deeply");
     lua_newtable(state_);
@@ -236,7 +239,7 @@ int unpack_messages(lua_State* state, int limit, int offset) {
     return luaL_error(state, "Start offset %d greater than input length %d.", offset, size);
   const bool wants_all = limit == 0 && offset == 0;
   lua_settop(state, 1);
-  if (!wants_all) lua_pushnil(state);  // the place of the offset
+  if (!wants_all) lua_pushnil(state);  // The offset will go here.
   MessageReader reader(state, bytes.substr(offset));
   for (int left = wants_all ? INT_MAX : limit; left > 0 && reader.bytes_left() > 0; --left)
     reader.push_next();
@@ -271,7 +274,7 @@ int open_cmsgpack(lua_State* state) {
   set_function(state, "unpack_one", unpack_one);
   set_function(state, "unpack_limit", unpack_limit);
   set_text(state, "_NAME", "cmsgpack");
-  set_text(state, "_VERSION", "lua-cmsgpack 0.4.0");  // whose behavior this has
+  set_text(state, "_VERSION", "lua-cmsgpack 0.4.0");  // This library behaves like that version.
   set_text(state, "_DESCRIPTION", "MessagePack for the scripts of torc");
   set_text(state, "_COPYRIGHT", "see the license of torc");
   return 1;

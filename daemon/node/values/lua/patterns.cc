@@ -11,7 +11,8 @@
 namespace torc::node::lua {
 namespace {
 
-// What %a, %d and the like take; behind % anything else stands for itself.
+// Returns true if the byte is in a class such as %a or %d. Any other character behind % stands for
+// itself.
 bool is_in_class(char letter, unsigned char byte) {
   using Test = int (*)(int);
   constexpr std::string_view kLetters = "acdlpsuwxz";
@@ -41,10 +42,10 @@ bool is_in_set(std::string_view set, unsigned char byte) {
   return is_negated;
 }
 
-// Tries a pattern at one place of a text, by backtracking.
+// Matcher tries a pattern at one position of a text, by backtracking.
 class Matcher {
  public:
-  using End = std::optional<size_t>;  // in the text
+  using End = std::optional<size_t>;  // A match ends at this position of the text.
 
   // As in Lua 5.1, a zero byte ends the pattern.
   Matcher(lua_State* state, std::string_view text, std::string_view pattern)
@@ -66,7 +67,7 @@ class Matcher {
     return match(at, pattern_, 0);
   }
 
-  // Without captures, the first one is the whole match.
+  // Pushes a capture. If the pattern has none, the whole match counts as the first.
   void push_capture(size_t number, std::string_view whole) const {
     if (number == 0 && count_ == 0) return push_text(state_, whole);
     if (number >= count_) raise_words(state_, "invalid capture index");
@@ -92,7 +93,7 @@ class Matcher {
     bool is_position = false;
   };
 
-  // The beginning of `rest` that stands for one character.
+  // Returns the beginning of `rest` that stands for one character.
   std::string_view item_of(std::string_view rest) const {
     if (rest.front() == '%' && rest.size() == 1)
       raise_words(state_, "malformed pattern (ends with '%')");
@@ -134,7 +135,7 @@ class Matcher {
     return at;
   }
 
-  // `rest` begins with the mark that says how often.
+  // Matches a repeated item. `rest` begins with its quantifier.
   End repeat(size_t at, std::string_view item, std::string_view rest, int depth) {
     const char mark = rest.front();
     rest.remove_prefix(1);
@@ -170,11 +171,11 @@ class Matcher {
     return end;
   }
 
-  // %b, %f, or the number of a capture.
+  // Returns true if `rest` begins with %b, %f, or a back reference to a capture.
   static bool is_special(std::string_view rest) {
     return rest.size() > 1 && rest[0] == '%' && std::string_view("bf0123456789").contains(rest[1]);
   }
-  // Takes it off `rest`.
+  // Matches such a special item, and removes it from `rest`.
   End take_special(size_t at, std::string_view& rest) const {
     const char kind = rest[1];
     rest.remove_prefix(2);
@@ -221,7 +222,7 @@ class Matcher {
   size_t count_ = 0;
 };
 
-// Where argument 3 has the search begin.
+// Returns the position at which argument 3 makes the search begin.
 size_t start_in(lua_State* state, std::string_view text) {
   const auto size = static_cast<lua_Integer>(text.size());
   const lua_Integer given = std::clamp(luaL_optinteger(state, 3, 1), -size - 1, size + 1);
@@ -272,7 +273,7 @@ int string_find(lua_State* state) {
   return push_place(state, begin, begin + wanted.size());
 }
 
-// Its upvalues are the text, the pattern, and where to go on.
+// This is the iterator of gmatch. Its upvalues are the text, the pattern, and the next position.
 int next_match(lua_State* state) {
   const std::string_view text = text_at(state, lua_upvalueindex(1));
   Matcher matcher(state, text, text_at(state, lua_upvalueindex(2)));
@@ -301,7 +302,7 @@ void add_counted(lua_State* state, luaL_Buffer& out, std::string_view text) {
   luaL_addlstring(&out, text.data(), text.size());
 }
 
-// Argument 3 is a text in which %1 stands for a capture.
+// Adds the replacement text, which is argument 3. In it, %1 stands for the first capture.
 void add_template(lua_State* state, const Matcher& matcher, std::string_view whole,
                   luaL_Buffer& out) {
   for (std::string_view rest = text_at(state, 3); !rest.empty();) {

@@ -12,11 +12,11 @@
 namespace torc::node::lua {
 namespace {
 
-// In Lua's registry.
+// These are keys in Lua's registry.
 constexpr const char* kLoadGlobals = "globals of a load";
 constexpr const char* kRegistered = "registered functions";
 
-// Of the array that stands for a registered function.
+// A registered function is an array with these slots.
 enum Slot : uint8_t { kName = 1, kCallback, kDescription, kFlags };
 
 [[noreturn]] void refuse_registration(lua_State* state, const char* words) {
@@ -24,7 +24,8 @@ enum Slot : uint8_t { kName = 1, kCallback, kDescription, kFlags };
   raise_top(state);
 }
 
-// Whether the top of the stack is this word, in any case. REQUIRES: it is in small letters.
+// Returns true if the top of the stack is this word, in any case. REQUIRES: `word` is in lower
+// case.
 bool top_is(lua_State* state, std::string_view word) {
   const std::string_view text = text_at(state, -1);
   return text.size() == word.size() && lower_case(text) == word;
@@ -45,7 +46,7 @@ void pack_flags(lua_State* state) {
   lua_pushinteger(state, bits);
 }
 
-// Of the named argument whose key is on top of the stack, above its value.
+// Returns the slot for the named argument whose key is on top of the stack, above its value.
 Slot slot_of_argument(lua_State* state) {
   const auto is = [state](std::string_view key, bool fits, const char* complaint) {
     if (!top_is(state, key)) return false;
@@ -72,7 +73,7 @@ Slot slot_of_argument(lua_State* state) {
   refuse_registration(state, "unknown argument given to server.register_function");
 }
 
-// From the table at 1 into the array at 2.
+// Copies the named arguments from the table at index 1 of the stack into the array at index 2.
 void take_named_arguments(lua_State* state) {
   if (!lua_istable(state, 1)) {
     refuse_registration(state,
@@ -83,7 +84,8 @@ void take_named_arguments(lua_State* state) {
     lua_pushvalue(state, -2);
     const Slot slot = slot_of_argument(state);
     lua_pop(state, 1);
-    slot == kFlags ? pack_flags(state) : void(text_at(state, -1));  // a number becomes a text
+    // text_at() turns a number into a text.
+    slot == kFlags ? pack_flags(state) : void(text_at(state, -1));
     lua_rawseti(state, 2, slot);
   }
   lua_rawgeti(state, 2, kCallback);
@@ -123,7 +125,7 @@ int register_function(lua_State* state) {
   return 0;
 }
 
-// A new table in which a missing name is an error, as it is among the globals.
+// Pushes a new table in which a missing name is an error, as it is among the globals.
 void push_strict_table(lua_State* state) {
   lua_newtable(state);
   lua_getmetatable(state, LUA_GLOBALSINDEX);
@@ -152,7 +154,8 @@ void open_registration(lua_State* state) {
 
 void register_functions(lua_State* state) {
   const int library = lua_gettop(state);
-  const int metatable = library + 2;  // of the environment, which the functions inherit
+  // This is the metatable of the environment, which the functions inherit.
+  const int metatable = library + 2;
   lua_newtable(state);
   lua_setfield(state, LUA_REGISTRYINDEX, kRegistered);
   lua_getfenv(state, library);
@@ -197,7 +200,7 @@ std::expected<pb::Library, std::string> describe_functions(lua_State* state) {
     for (const Slot slot : {kName, kDescription, kFlags}) lua_rawgeti(state, all + 1, slot);
     const std::string_view name = text_at(state, -3);
     const std::string_view description = text_at(state, -2);
-    // Many functions can share one long text.
+    // The total size needs a limit, since many functions can share one long text.
     bytes += name.size() + description.size();
     if (bytes > kScriptBytesMax || std::cmp_greater(i, kFunctionsMax))
       return std::unexpected(kTooManyFunctions);

@@ -1,5 +1,5 @@
-// Runs the top level of a library, which can do nothing but register its functions. So it gives the
-// same ones each time, and every FCALL begins with it. Pure.
+// Runs the top level of a library, which can do nothing but register its functions. So it registers
+// the same functions each time, and every FCALL begins by running it. Pure.
 #pragma once
 
 #include <expected>
@@ -10,14 +10,17 @@
 
 namespace torc::node::lua {
 
-// For the snapshot. REQUIRES: the global `redis` is set.
+// Prepares the snapshot's state for registrations. REQUIRES: the global `redis` is set.
 void open_registration(lua_State* state);
 
-// Replaces the library on top of the stack, which has its environment, by what it registers.
+// Runs the library on top of the stack, and replaces it by the list of the functions that it
+// registers. REQUIRES: the library has its environment.
 void register_functions(lua_State* state);
-// Replaces that by the function of this name in small letters, and pushes its flags.
+// Replaces the list on top of the stack by the function of this lower-case name, and pushes the
+// function's flags.
 void pick_function(lua_State* state, std::string_view name);
-// Or describes it, without `name` and `code`. Lua raises no error in here.
+// Returns a description of the list on top of the stack, without the library's `name` and `code`.
+// It raises no Lua error.
 std::expected<pb::Library, std::string> describe_functions(lua_State* state);
 
 }  // namespace torc::node::lua

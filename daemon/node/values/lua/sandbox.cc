@@ -9,13 +9,15 @@ namespace torc::node::lua {
 namespace {
 
 constexpr int kInstructionsPerLook = 1000;
-// With larger blocks there are fewer: each instruction could go through one.
+// The limits are checked more often once there are large blocks, since each instruction could go
+// through a whole block.
 constexpr size_t kBytesPerLook = 16 << 20;
 constexpr uint64_t kNsPerWork = 20;
-constexpr uint64_t kWorkPerTiming = 20'000;  // of the libraries
+constexpr uint64_t kWorkPerTiming = 20'000;  // The time is read after so much charged work.
 constexpr uint64_t kWorkOfAllocation = 8;
 constexpr uint64_t kScriptNsMax = 5'000'000'000;
-constexpr uint64_t kNsPerKey = 20'000;  // on top of that: to reach a key takes longer than in Redis
+// A script gets this much more time for each key, since reaching a key takes longer than in Redis.
+constexpr uint64_t kNsPerKey = 20'000;
 constexpr uint64_t kNsOfTurn = 10'000'000;
 
 constexpr const char* kTooLong =
@@ -39,7 +41,7 @@ Sandbox::Sandbox(Snapshot& snapshot, uint64_t& work, uint64_t work_max, uint64_t
       owner_(owner),
       bytes_(std::max(snapshot.bytes(), image.size())),
       state_(snapshot.open(allocate, this, image)) {
-  work_ += kInstructionsPerLook;  // those behind the last look
+  work_ += kInstructionsPerLook;  // The instructions after the last check are charged in advance.
   lua_sethook(state_, look, LUA_MASKCOUNT, kInstructionsPerLook);
 }
 
@@ -91,7 +93,8 @@ void Sandbox::reserve(size_t lua_bytes, size_t outside_bytes) {
 }
 
 Sandbox::~Sandbox() {
-  // One that has used all its time is the last of its batch, but leaves work to its transaction.
+  // A script that has used all its time is the last one of its batch, but must leave some work for
+  // the rest of its transaction.
   static_assert(2 * kWorkMax < kAllWorkMax);
   if (is_timed() && first_timing_)
     work_ = std::min(work_, first_timing_->work + kWorkMax + ns_ / (kScriptNsMax / kWorkMax));
@@ -125,7 +128,7 @@ void* Sandbox::allocate(void* sandbox, void* block, size_t before, size_t after)
 }
 
 void Sandbox::charge(uint64_t work) {
-  // No clock could stop it once it has begun.
+  // Such work is refused in advance, since no clock could stop it once it has begun.
   if (work > kAllWorkMax && is_timed()) end_at_limit(kOutOfTime);
   work_ += work;
   counted_work_ += work;

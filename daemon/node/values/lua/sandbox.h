@@ -1,5 +1,5 @@
-// Sandbox: one run of a script in a snapshot's state, which counts its work and its memory. Past a
-// limit an error ends the script, and no pcall catches that. Pure.
+// Sandbox: one run of a script in a snapshot's state. It counts the script's work and memory. At a
+// limit, an error that no pcall can catch ends the script. Pure.
 #pragma once
 
 #include <cstddef>
@@ -24,10 +24,10 @@ constexpr const char* kLibraryChunkName = "@user_function";
 
 class Sandbox {
  public:
-  // Adds to `work`, by up to `work_max`. One instruction can go through a long string or table, so
-  // time counts as work, too. With a `waiter` it takes turns, and if there is a clock, only that
-  // limits it. `random` is the state of next_random(). It and `owner` are for the functions that a
-  // script calls.
+  // The script adds its work to `work`, and may add up to `work_max`. Time counts as work too,
+  // since one instruction can go through a long string or table. With a `waiter` the script takes
+  // turns with others, and if there is a clock, only its time is limited. `random` is the state of
+  // next_random(); it and `owner` are kept for the functions that the script calls.
   Sandbox(Snapshot& snapshot, uint64_t& work, uint64_t work_max = kWorkMax,
           uint64_t* random = nullptr, void* owner = nullptr, const Image& image = {},
           Waiter* waiter = nullptr);
@@ -40,28 +40,32 @@ class Sandbox {
   uint64_t& random() { return *random_; }
   void* owner() const { return owner_; }
   size_t bytes() const { return bytes_; }
-  // The time so far, as estimated from instructions and charges. No clock has a part in it, so a
-  // script that is run again takes the same way.
+  // Returns the time so far, estimated from instructions and charges. It uses no clock, so a script
+  // that is run again takes the same path.
   double counted_seconds() const;
 
-  // Raises an error if that is too much, or if a limit was met before.
+  // Counts work. Raises an error if that is too much, or if a limit was met before.
   void charge(uint64_t work);
-  // Likewise, before the buffers of the script's commands and of its reply grow to this size.
+  // Called before the buffers of the script's commands and of its reply grow to this size. Raises
+  // an error if there is no memory for them.
   void hold(size_t bytes);
-  // Likewise, before a library takes `outside_bytes` to make something of `lua_bytes`.
+  // Called before a library takes `outside_bytes` to make a Lua value of `lua_bytes`. Raises an
+  // error if there is no memory for that.
   void reserve(size_t lua_bytes, size_t outside_bytes);
-  // The script has more time for each of its keys.
+  // The script gets more time for each of its keys.
   void set_keys(size_t keys) { keys_ = keys; }
-  // Counts the time so far. False: a limit is met.
+  // Counts the time so far, and lets other scripts have their turn. Returns false if a limit is
+  // met.
   bool may_go_on();
-  // Also for any other error that Redis cannot give. The first one counts.
+  // Ends the script at a limit, or with any other error that Redis cannot give. The first such
+  // error is the one that is reported.
   [[noreturn]] void end_at_limit(const char* error);
-  // The error for the client; null while no limit was met.
+  // Returns the error for the client, or null while no limit has been met.
   const char* limit_met() const { return limit_met_; }
 
-  // For a library that would lose its own memory if an allocation failed: none does until
-  // end_shield(), which raises an error if a limit was met. At a limit `input` is filled with
-  // zeros, so that the library gives up by itself.
+  // Shields a library that would leak its own memory if an allocation failed. No allocation fails
+  // until end_shield(), which raises an error if a limit was met meanwhile. At a limit, `input` is
+  // filled with zeros, so that the library gives up by itself.
   void begin_shield(std::span<char> input) { shielded_input_ = input; }
   void end_shield();
 
@@ -81,11 +85,12 @@ class Sandbox {
   uint64_t& work_;
   Waiter* const waiter_;
   const uint64_t work_limit_;
-  std::optional<Timing> first_timing_;  // a short script ends without this system call
-  uint64_t timed_at_ = work_;           // the work when the time was counted last
-  uint64_t ns_ = 0;                     // from the first timing until then
+  // The clock is first read at the first check, so a short script needs no system call.
+  std::optional<Timing> first_timing_;
+  uint64_t timed_at_ = work_;  // The work had this value when the time was last counted.
+  uint64_t ns_ = 0;            // This much time has passed between the first timing and the last.
   Timing turn_began_{0, work_};
-  uint64_t counted_work_ = 0;  // of instructions and charges alone
+  uint64_t counted_work_ = 0;  // This counts only instructions and charges, and no time.
   uint64_t* const random_;
   void* const owner_;
   size_t bytes_;
@@ -93,7 +98,7 @@ class Sandbox {
   size_t keys_ = 0;
   std::optional<std::span<char>> shielded_input_;
   const char* limit_met_ = nullptr;
-  std::string given_error_;  // by end_at_limit()
+  std::string given_error_;  // This keeps the text that end_at_limit() was given.
   lua_State* const state_;
 };
 
@@ -106,7 +111,7 @@ inline void charge(lua_State* state, uint64_t work) {
   lua_error(state);
   __builtin_unreachable();
 }
-// Raises these words, behind the place in the script.
+// Raises an error with these words, prefixed by the position in the script.
 [[noreturn]] inline void raise_words(lua_State* state, const char* words) {
   luaL_error(state, "%s", words);
   __builtin_unreachable();
@@ -115,7 +120,7 @@ inline void charge(lua_State* state, uint64_t work) {
 inline void push_text(lua_State* state, std::string_view text) {
   lua_pushlstring(state, text.empty() ? "" : text.data(), text.size());
 }
-// Of a string or a number; else empty.
+// Returns the text of a string or a number, and an empty text for any other value.
 inline std::string_view text_at(lua_State* state, int index) {
   size_t size = 0;
   const char* const bytes = lua_tolstring(state, index, &size);

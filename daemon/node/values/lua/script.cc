@@ -26,22 +26,24 @@ bool call_main(lua_State* state, const Compiled& script, int results) {
          lua_pcall(state, 2, results, 0) == 0;
 }
 
-// Of one command that a script calls.
+// This limits the arguments of one command that a script calls.
 constexpr size_t kArgumentBytesMax = 2 * kValueBytesMax;
 
-// In Lua's registry, since making it could meet a limit outside of any protected call.
+// The function that loads a library is kept in Lua's registry under this key, since making it for
+// each load could meet a limit outside of any protected call.
 constexpr const char* kLoadMain = "main of a load";
 
-// Leaves only the script of these two arguments.
+// Makes the first of two arguments the environment of the second, the script, and leaves only the
+// script on the stack.
 void set_environment(lua_State* state) {
   lua_insert(state, 1);
   lua_setfenv(state, 1);
 }
 
-// One run of a script. The functions of the table `redis` find it as the owner of the sandbox.
+// Run is one run of a script. The functions of the table `redis` find it as the sandbox's owner.
 class Run {
  public:
-  // For the snapshot. Leaves main() and its first argument on the stack.
+  // Prepares the snapshot's state. It leaves main() and its first argument on the stack.
   static void prepare(lua_State* state) {
     lua_pushcfunction(state, member<&Run::main>);
     open_libraries(state);
@@ -55,7 +57,7 @@ class Run {
     });
     lua_pop(state, 1);
     for (const char* const name : {"KEYS", "ARGV"}) {
-      lua_pushboolean(state, 0);  // so that no run has to make room for them
+      lua_pushboolean(state, 0);  // Placeholders spare each run from making room for these globals.
       lua_setglobal(state, name);
     }
   }
@@ -98,13 +100,13 @@ class Run {
     return (static_cast<Run*>(Sandbox::of(state).owner())->*Function)(state);
   }
 
-  // Its arguments are the environment and the compiled script.
+  // Runs the script. The Lua arguments are the environment and the compiled script.
   int main(lua_State* state) {
     set_environment(state);
     if (step_.has_function()) choose_function(state);
     push_words(state, 1, 1 + declared_.size());
     push_words(state, 1 + declared_.size(), words_.arguments().size());
-    // A function has them as arguments instead.
+    // A function gets its keys and values as arguments instead, so the globals become nil.
     if (step_.has_function()) lua_settop(state, lua_gettop(state) + 2);
     lua_setglobal(state, "ARGV");
     lua_setglobal(state, "KEYS");
@@ -119,7 +121,7 @@ class Run {
     return 0;
   }
 
-  // In the place of its library.
+  // Replaces the library on top of the stack by the function that is to run.
   void choose_function(lua_State* state) {
     register_functions(state);
     pick_function(state, step_.function());
@@ -139,7 +141,7 @@ class Run {
     }
   }
 
-  // Runs where the error was raised, so it sees the line.
+  // This is the error handler. It runs where the error was raised, so it can see the line.
   int note_error(lua_State* state) {
     const bool is_table = lua_istable(state, 1);
     if (is_table) {
@@ -213,7 +215,7 @@ class Run {
     if (has_one_text(state)) push_wrapped(state, "ok", text_at(state, 1));
     return 1;
   }
-  // One word alone is no error code.
+  // A text of a single word has no error code, so it gets ERR.
   static int error_reply(lua_State* state) {
     if (!has_one_text(state)) return 1;
     const std::string_view text =
@@ -259,7 +261,7 @@ class Run {
     refusal_ = take_arguments(state);
     if (refusal_.empty()) refusal_ = run_command({bytes_, spans_});
     if (keyspace_.waiter != nullptr) check_long_run();
-    // The run is void. If it goes on, it names more of the pages that it lacks.
+    // A run that lacks pages is void. The script goes on with a null reply, to name more of them.
     if (keyspace_.lacks_pages && !refusal_.empty()) {
       refusal_.clear();
       answer_ = "$-1\r\n";
@@ -298,14 +300,15 @@ class Run {
                   answer_.capacity() + keyspace_.answer_bytes());
   }
 
-  // Returns the error, if there is one. Lua raises none in here.
+  // Copies the arguments of a call from Lua's stack. Returns the error, or an empty text. It raises
+  // no Lua error.
   const char* take_arguments(lua_State* state) {
     bytes_.clear();
     spans_.clear();
     for (int i = 1; i <= lua_gettop(state); ++i) {
       const size_t offset = bytes_.size();
       if (lua_type(state, i) == LUA_TNUMBER) {
-        bytes_ += storage::score_text(lua_tonumber(state, i) + 0.0);  // -0 becomes 0
+        bytes_ += storage::score_text(lua_tonumber(state, i) + 0.0);  // Adding 0 turns -0 into 0.
       } else if (lua_type(state, i) == LUA_TSTRING) {
         bytes_ += text_at(state, i);
       } else {
@@ -335,7 +338,7 @@ class Run {
       return objection;
     std::string error = run_call(*command, arguments, caller_, keyspace_, answer_);
     if (command->publishes() && error.empty()) answer_receivers(keyspace_.publications.back());
-    // The run keeps such an answer, so it counts like a new value.
+    // The run keeps the answer to a question, so that counts like a new value.
     constexpr int64_t kAnswerBytesMin = 256;
     if (is_question && keyspace_.waiter != nullptr) {
       keyspace_.waiter->footprint.grown_bytes +=
@@ -344,7 +347,8 @@ class Run {
     return error;
   }
 
-  // The message leaves after the commit, but the script needs its count now.
+  // The message is published only after the commit, but the script needs its count of receivers
+  // now.
   void answer_receivers(const pb::Publication& publication) {
     int64_t receivers = 0;
     if (keyspace_.waiter != nullptr) {
@@ -356,7 +360,7 @@ class Run {
     ReplyWriter(answer_, caller_.protocol).integer(receivers);
   }
 
-  // For the rest of this script.
+  // Selects a database for the rest of this script.
   std::string select(const Arguments& arguments) {
     Call chosen(arguments, caller_, keyspace_, answer_);
     const Database database = chosen.database_at(1);
@@ -392,23 +396,23 @@ class Run {
   const UnpackedWords words_;
   Caller caller_;
   bool is_read_only_ = false;
-  std::vector<std::string_view> declared_;  // by name
+  std::vector<std::string_view> declared_;  // The declared keys are sorted by name.
   std::string reply_;
   std::string error_;
   const int64_t grown_before_ =
       keyspace_.waiter != nullptr ? keyspace_.waiter->footprint.grown_bytes : 0;
 
-  // Of the command that the script has called last.
+  // These fields belong to the command that the script has called last.
   std::string bytes_;
   std::vector<Arguments::Span> spans_;
   std::string answer_;
   std::string refusal_;
-  bool is_command_lacking_ = false;  // in torc alone
+  bool is_command_lacking_ = false;  // Redis has the command, but torc's scripts lack it.
 
   Sandbox sandbox_;
 };
 
-// Nothing in here shows in the outcome or the work of a run.
+// An interpreter's history never shows in the outcome or the work of a run.
 struct Interpreter {
   explicit Interpreter(size_t compiled_bytes_max) : compiler(snapshot, compiled_bytes_max) {}
 
@@ -416,7 +420,8 @@ struct Interpreter {
   Compiler compiler;
 };
 
-// An interpreter for one run. A script that pauses keeps its own, and may end on another thread.
+// Loan borrows an interpreter for one run. A script that pauses keeps its interpreter, and may end
+// on another thread.
 class Loan {
  public:
   Loan() {
@@ -440,7 +445,7 @@ class Loan {
     std::unique_ptr<Interpreter> spare;
   };
 
-  // So that the compiler keeps no address of it across a pause.
+  // This is not inlined, so that the compiler keeps no address of a thread's shelf across a pause.
   [[gnu::noinline]] static Shelf& shelf_of_thread() {
     thread_local Shelf shelf;
     return shelf;
@@ -470,7 +475,7 @@ pb::StepOutcome run_script(const pb::Step& step, Keyspace& keyspace) {
     return refusal;
   }
   pb::StepOutcome outcome = lua::Run(snapshot, script.image, step, keyspace).run(script);
-  // A transaction may have many short ones.
+  // Other scripts get a turn between two scripts too, since a transaction may have many short ones.
   if (keyspace.waiter != nullptr && !outcome.aborts() && keyspace.work / lua::kWorkOfTurn != turn &&
       turn > 0) {
     keyspace.waiter->await_turn();
@@ -491,7 +496,7 @@ std::expected<pb::Library, std::string> load_library(std::string_view code, uint
   if (!compiled.error.empty()) return std::unexpected(compiled.error);
   const lua::Sandbox sandbox(snapshot, work, kWorkMax, nullptr, nullptr, compiled.image);
   lua_State* const state = sandbox.state();
-  // This takes the place of Run::main().
+  // The function that loads a library takes the place of Run::main() on the stack.
   lua_getfield(state, LUA_REGISTRYINDEX, lua::kLoadMain);
   lua_replace(state, 1);
   const bool has_run = lua::call_main(state, compiled, 1);

@@ -1,6 +1,7 @@
-// The step SCRIPT: runs a Lua script or function on the keys that it has declared. As in Redis,
-// what it wrote before an error stays. At a limit (sandbox.h) or another error that Redis cannot
-// give (aborts.h) it ends at once, and its outcome aborts: the caller has to undo it. Pure.
+// The step SCRIPT: runs a Lua script or function on its keys. As in Redis, what it has written
+// before an error stays. At a limit (sandbox.h), or at another error that Redis cannot give
+// (aborts.h), it ends at once with an outcome that aborts, and the caller has to undo its writes.
+// Pure.
 #pragma once
 
 #include <array>
@@ -16,13 +17,15 @@ constexpr const char* kNoScript = "NOSCRIPT No matching script.";
 
 pb::StepOutcome run_script(const pb::Step& step, Keyspace& keyspace);
 
-// The error for the client; empty if the script compiles.
+// Returns the error for the client, or an empty text if the script compiles.
 std::string flaw_of_script(std::string_view script);
 
-// Finds out which functions it has, and adds to `work`. Else the error for the client.
+// Returns the library with the functions that it registers, or the error for the client. It adds to
+// `work`.
 std::expected<pb::Library, std::string> load_library(std::string_view code, uint64_t& work);
 
-// The others than the first are about states that a daemon is never in. Their order is stored.
+// All flags but the first concern states that a daemon is never in. Their order is stored, and must
+// not change.
 constexpr std::array<std::string_view, 5> kScriptFlags = {"no-writes", "allow-oom", "allow-stale",
                                                           "no-cluster", "allow-cross-slot-keys"};
 

@@ -20,9 +20,9 @@ Snapshot::Snapshot(void (*prepare)(lua_State*)) : arena_(kArenaBytes) {
   };
   state_ = lua_newstate(allocate, this);
   prepare(state_);
-  // The next collection is then so far off that a short script meets none.
+  // After a full collection, the next one is so far off that a short script needs none.
   lua_gc(state_, LUA_GCCOLLECT, 0);
-  if (has_overflowed_) std::abort();  // the libraries have outgrown the arena
+  if (has_overflowed_) std::abort();  // The libraries must fit into the arena.
   image_ = capture();
 }
 
@@ -34,14 +34,14 @@ lua_State* Snapshot::open(lua_Alloc allocate, void* owner, const Image& image) {
   assert(!is_open_);
   is_open_ = true;
   const Image& opened = image.empty() ? image_ : image;
-  std::memcpy(arena_.data(), opened.data(), opened.size());  // ranges::copy goes byte by byte
+  std::memcpy(arena_.data(), opened.data(), opened.size());  // ranges::copy would go byte by byte.
   used_ = opened.size();
   lua_setallocf(state_, allocate, owner);
   return state_;
 }
 
 void Snapshot::close() {
-  // Only Lua knows which blocks it has.
+  // Only Lua knows which blocks it has outside the arena, so it has to free them.
   if (has_overflowed_) lua_close(state_);
   has_overflowed_ = is_open_ = false;
 }

@@ -9,25 +9,26 @@
 
 namespace torc::node::lua {
 
-using Image = std::vector<std::byte>;  // of the beginning of an arena
+using Image = std::vector<std::byte>;  // An image is a copy of the used part of an arena.
 
 class Snapshot {
  public:
-  // `prepare` fills the new state and its stack. It must leave nothing there that owns other
-  // memory than Lua's.
+  // `prepare` fills the new state and its stack. It must leave nothing there that owns memory
+  // outside of Lua's.
   explicit Snapshot(void (*prepare)(lua_State*));
   Snapshot(const Snapshot&) = delete;
   Snapshot& operator=(const Snapshot&) = delete;
 
-  // The state as it was prepared, or as `image` has it. It calls `allocate` from now on. REQUIRES:
-  // it is not open; the image is empty, or of this snapshot.
+  // Returns the state as it was prepared, or as `image` has it. The state calls `allocate` from now
+  // on. REQUIRES: the snapshot is not open; the image is empty, or comes from this snapshot.
   lua_State* open(lua_Alloc allocate, void* owner, const Image& image);
-  // Of the state as it is now; empty if that has outgrown the arena.
+  // Returns an image of the present state, which is empty if the state has outgrown the arena.
   Image capture() const;
   void close();
 
-  // For that `allocate`, with the meaning of lua_Alloc. A short script finds all it needs in the
-  // arena, where nothing is freed; the rest comes from malloc.
+  // The function `allocate` passes its calls on to this one, which has the contract of lua_Alloc. A
+  // short script gets all its memory from the arena, where nothing is freed. The rest comes from
+  // malloc.
   void* reallocate(void* block, size_t before, size_t after);
 
   size_t bytes() const { return image_.size(); }

@@ -11,13 +11,13 @@ namespace {
 
 struct StructField {
   enum class Kind : uint8_t {
-    kSetting,  // of the fields behind it
+    kSetting,  // A setting affects the fields behind it.
     kSigned,
     kUnsigned,
     kFloat,
     kPadding,
-    kChars,       // of a given size; 0: of any
-    kTerminated,  // by a zero byte
+    kChars,       // A string of a given size, where 0 means any size.
+    kTerminated,  // A string that ends with a zero byte.
     kUnknown,
   };
 
@@ -26,7 +26,7 @@ struct StructField {
 };
 using FieldKind = StructField::Kind;
 
-// Goes through the first argument of a function.
+// StructFormat reads the fields of a format, which is a function's first argument.
 class StructFormat {
  public:
   explicit StructFormat(lua_State* state) : state_(state), rest_(luaL_checkstring(state, 1)) {
@@ -48,7 +48,7 @@ class StructFormat {
     return (unit - (offset & (unit - 1))) & (unit - 1);
   }
 
-  // How far byte `i` of a number is shifted in it.
+  // Returns how many bits byte `i` is shifted within a number of so many bytes.
   size_t shift_of(size_t i, size_t bytes) const { return 8 * (is_big_endian_ ? bytes - 1 - i : i); }
 
   bool is_at_alphanumeric() const { return std::isalnum(static_cast<uint8_t>(option_)) != 0; }
@@ -115,7 +115,7 @@ class StructFormat {
 
   lua_State* const state_;
   std::string_view rest_;
-  char option_ = ' ';  // of the last field
+  char option_ = ' ';  // This is the letter of the last field.
   size_t alignment_ = 1;
   bool is_big_endian_ = false;
 };
@@ -142,7 +142,7 @@ double number_of_bits(const StructField& field, uint64_t bits) {
 
 int pack_struct(lua_State* state) {
   StructFormat format(state);
-  lua_pushnil(state);  // so that no part of the buffer is taken for a missing argument
+  lua_pushnil(state);  // This keeps the buffer's values from being taken for a missing argument.
   luaL_Buffer buffer;
   luaL_buffinit(state, &buffer);
   size_t size = 0;
@@ -164,7 +164,7 @@ int pack_struct(lua_State* state) {
       add_byte(0);
     } else if (field->kind == FieldKind::kChars || field->kind == FieldKind::kTerminated) {
       const std::string_view text = text_argument(state, argument++);
-      // Redis blames the next argument, too.
+      // The error names the next argument, as it does in Redis.
       luaL_argcheck(state, text.size() >= field->bytes, argument, "string too short");
       add(field->bytes > 0 ? text.substr(0, field->bytes) : text);
       if (field->kind == FieldKind::kTerminated) add_byte(0);
@@ -180,7 +180,7 @@ int pack_struct(lua_State* state) {
   return 1;
 }
 
-// The value before a field "c0" is its size, and no result.
+// Pops the value before a field "c0", which is that field's size and not a result.
 size_t pop_size_of_chars(lua_State* state, bool has_results) {
   if (!has_results || lua_isnumber(state, -1) == 0)
     raise_words(state, "format 'c0' needs a previous size");
@@ -238,7 +238,7 @@ int size_of_struct(lua_State* state) {
     luaL_argcheck(state, field->kind != FieldKind::kTerminated, 1, "option 's' has no fixed size");
     luaL_argcheck(state, field->kind != FieldKind::kChars || field->bytes > 0, 1,
                   "option 'c0' has no fixed size");
-    // Only here does Redis pass over unknown letters and digits.
+    // Only this function skips unknown letters and digits, as in Redis.
     if (field->kind == FieldKind::kUnknown && !format.is_at_alphanumeric()) format.refuse_option();
     size += format.padding_before(*field, size) + field->bytes;
   }
