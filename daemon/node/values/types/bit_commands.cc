@@ -1,4 +1,4 @@
-// The commands on the bits of a string. Bit 0 is the highest of the first byte.
+// The commands on the bits of a string. Bit 0 is the highest bit of the first byte.
 #include <algorithm>
 #include <bit>
 #include <cstring>
@@ -21,7 +21,7 @@ constexpr const char* kBadFieldType =
     "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 "
     "is.";
 
-// If `bits` is given, "#2" is the place of the third field of so many.
+// Returns the bit offset in word `i`. If `bits` is given, "#2" means the third field of that width.
 size_t bit_offset(Call& call, size_t i, std::optional<size_t> bits = {}) {
   const bool counts_fields = bits && call[i].starts_with('#');
   const std::optional<int64_t> number = parse_integer(call[i].substr(counts_fields ? 1 : 0));
@@ -39,7 +39,7 @@ struct FieldOperation {
   Overflow overflow = Overflow::kWrap;
 };
 
-// From two words, such as "u8" and "#2".
+// Returns the field that two words describe, such as "u8" and "#2".
 BitField field_at(Call& call, size_t i) {
   const bool is_signed = call[i].starts_with('i');
   const int64_t bits =
@@ -81,12 +81,13 @@ std::vector<FieldOperation> field_operations(Call& call) {
   return operations;
 }
 
-// The fields of the first key's string, as the operations of one command leave them.
+// FieldEditor has the bit fields of the first key's string, as the operations of one command leave
+// them.
 class FieldEditor {
  public:
   explicit FieldEditor(Call& call) : call_(call), string_(call, 1) { call.reveal(); }
 
-  // Answers it, too.
+  // Runs the operation, and adds its answer to the reply.
   void run(const FieldOperation& operation) {
     const auto& [verb, placed, number, overflow] = operation;
     const size_t first = placed.offset / 8;
@@ -108,7 +109,7 @@ class FieldEditor {
     for (size_t i = 0; i < bytes.size(); ++i) changed_[first + i] = bytes[i];
   }
 
-  // Ends the object's use.
+  // Stores the changes. The editor must not be used afterwards.
   void store() {
     if (size_min_ == 0 || (size_min_ <= string_.size() && changed_.empty())) return;
     std::vector<Extent> parts;
@@ -121,16 +122,16 @@ class FieldEditor {
  private:
   Call& call_;
   StringValue string_;
-  std::map<size_t, char> changed_;  // by offset
-  size_t size_min_ = 0;             // up to the last field that was to be written
+  std::map<size_t, char> changed_;  // The changed bytes are keyed by offset.
+  size_t size_min_ = 0;  // The string must reach the last field that was to be written.
 };
 
-// The bytes in which these bits are.
+// Returns the range of the bytes that contain these bits.
 Range bytes_of_bits(Range bits) {
   return {bits.begin / 8, (bits.end + 7) / 8};
 }
 
-// Those bits of the byte at this offset that are in the range.
+// Returns the byte at this offset, with its bits outside the range cleared.
 uint8_t bits_in(char byte, size_t offset, Range bits) {
   unsigned found = static_cast<uint8_t>(byte);
   if (offset == bits.begin / 8) found &= 0xffu >> bits.begin % 8;
@@ -138,7 +139,7 @@ uint8_t bits_in(char byte, size_t offset, Range bits) {
   return static_cast<uint8_t>(found);
 }
 
-// REQUIRES: it is not empty, and within bytes_of_bits().
+// REQUIRES: the extent is not empty, and lies within bytes_of_bits(bits).
 size_t count_ones(Extent extent, Range bits) {
   const auto& [offset, bytes] = extent;
   const size_t last = bytes.size() - 1;
@@ -152,7 +153,7 @@ size_t count_ones(Extent extent, Range bits) {
   return count;
 }
 
-// It looks at ever larger parts, so it reads few pages beyond its answer.
+// The search reads ever larger parts, so it reads few pages beyond its answer.
 std::optional<size_t> find_bit(Call& call, StringValue& string, Range bits, bool bit) {
   constexpr size_t kFirstPartBytes = 4096;
   static constexpr char kZero = 0;
@@ -183,7 +184,7 @@ std::optional<size_t> find_bit(Call& call, StringValue& string, Range bits, bool
   return found;
 }
 
-// How many bits the indexes count, by the word BYTE or BIT.
+// Returns how many bits one index counts, according to the word BYTE or BIT.
 size_t unit_at(Call& call, size_t i) {
   if (i < call.size() && !call.is(i, "BIT") && !call.is(i, "BYTE")) call.fail(kSyntaxError);
   return call.is(i, "BIT") ? 1 : 8;
@@ -207,7 +208,7 @@ void setbit(Call& call) {
 }
 
 void bitfield(Call& call) {
-  constexpr size_t kAnswerBytesMax = 23;  // of one operation
+  constexpr size_t kAnswerBytesMax = 23;  // This bounds the answer to one operation.
   const std::vector<FieldOperation> operations = field_operations(call);
   for (const FieldOperation& operation : operations) {
     if (operation.verb != FieldOperation::Verb::kGet && call.is(0, "BITFIELD_RO"))
@@ -250,7 +251,7 @@ void bitpos(Call& call) {
   const Range units = range_of(first, last < -static_cast<int64_t>(size) ? 0 : last, size);
   const Range bits{units.begin * unit, units.end * unit};
   if (const auto found = find_bit(call, string, bits, bit == 1)) return call.show_count(*found);
-  // Without an end, zeros follow the value.
+  // If the command gives no end, the value counts as followed by zeros.
   const bool finds_padding = bit == 0 && call.size() <= 4 && bits.size() > 0;
   finds_padding ? call.show_count(bits.end) : call.reply.integer(-1);
 }

@@ -16,7 +16,7 @@ int64_t wrapped_into(const BitField& field, uint64_t number) {
                          : static_cast<int64_t>(number >> unused);
 }
 
-// `is_above` is the side on which the number has left the field's range, if it has.
+// If the number is outside the field's range, `is_above` tells on which side.
 std::optional<int64_t> fit_into(const BitField& field, int64_t number, bool has_left, bool is_above,
                                 Overflow overflow) {
   const int64_t wrapped = wrapped_into(field, static_cast<uint64_t>(number));
@@ -47,8 +47,8 @@ void BitField::write(std::string& value, int64_t number) const {
 }
 
 std::optional<int64_t> BitField::fit(int64_t number, Overflow overflow) const {
-  // For Redis a negative number is too large for an unsigned field, and for a signed one if its
-  // distance from the highest is beyond 64 bits.
+  // Redis takes a negative number as too large for an unsigned field. It does so for a signed field
+  // too, if the distance from the field's highest value overflows 64 bits.
   const bool is_above = !is_signed || number > 0 || number < highest_of(*this) - INT64_MAX;
   return fit_into(*this, number, false, is_above, overflow);
 }

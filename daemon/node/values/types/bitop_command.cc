@@ -1,4 +1,5 @@
-// BITOP. It goes through the chunks that are no zeros, so sparse bitmaps of any length are cheap.
+// The command BITOP. It skips the chunks that are all zeros, so sparse bitmaps of any length are
+// cheap.
 #include <algorithm>
 #include <array>
 #include <cstring>
@@ -25,18 +26,18 @@ struct BitChunk {
   size_t offset = 0;
   Words words{};
 
-  // Within a string of this size.
+  // Returns the chunk's bytes that lie within a string of this size.
   Extent extent(size_t size) const {
     return {offset,
             {reinterpret_cast<const char*>(words.data()), std::min(kChunkBytes, size - offset)}};
   }
 };
-using BitChunks = std::vector<BitChunk>;  // in order
+using BitChunks = std::vector<BitChunk>;  // The chunks are sorted by offset.
 
-// Gives the chunks of `result` combined with those of the source.
+// Returns the chunks of `result` combined with those of the source.
 template <typename Operator>
 BitChunks combine_bits(Call& call, const BitChunks& result, StringValue& source, Operator combine) {
-  constexpr size_t kChunksMax = 1 << 20;  // as a root they fit into a transaction
+  constexpr size_t kChunksMax = 1 << 20;  // A root of so many chunks still fits into a transaction.
   BitChunks combined;
   combined.reserve(result.size());
   const auto add = [&](BitChunk chunk, const BitChunk::Words& other) {
@@ -84,7 +85,7 @@ KeyState state_of_bits(Call& call, const BitChunks& chunks, size_t size, bool is
 
 }  // namespace
 
-// The result is in pages if a source is.
+// The result is stored in pages if any source is.
 void bitop(Call& call) {
   constexpr size_t kFirstSource = 3;
   constexpr uint64_t kWorkPerChunkOfSource = 8;

@@ -1,5 +1,5 @@
-// The words of BLPOP and its kin. To a run they are pops that answer null when they find nothing;
-// it is the Node that waits (blocking/README.md). Pure.
+// Reads the words of BLPOP and the other blocking pops. In a run they are ordinary pops that answer
+// null when they find nothing, and the Node does the waiting (blocking/README.md). Pure.
 #pragma once
 
 #include <cstdint>
@@ -9,10 +9,10 @@
 
 namespace torc::node::commands {
 
-// Looks at no key. Fails if a word is wrong.
+// Returns how the pop waits, without looking at any key. Fails the call if a word is invalid.
 Blocking blocking_of_pop(Call& call);
 
-// As in Blocking, from a number of milliseconds. Fails if that is no timeout.
+// Returns a number of milliseconds as Blocking::timeout_ms. Fails the call if it is out of range.
 int64_t checked_timeout_ms(Call& call, long double ms);
 
 }  // namespace torc::node::commands

@@ -93,7 +93,7 @@ void llen(Call& call);
 void lmove(Call& call);
 void lmpop(Call& call);
 void pop(Call& call);
-void pop_first_list(Call& call);  // BLPOP and BRPOP, but for their timeout
+void pop_first_list(Call& call);  // This runs BLPOP and BRPOP, without their timeout.
 void lpos(Call& call);
 void push(Call& call);
 void lrange(Call& call);
@@ -122,7 +122,7 @@ void combine_sorted_sets(Call& call);
 void zmpop(Call& call);
 void zscore(Call& call);
 void zpop(Call& call);
-void pop_first_sorted_set(Call& call);  // BZPOPMIN and BZPOPMAX, but for their timeout
+void pop_first_sorted_set(Call& call);  // This runs BZPOPMIN and BZPOPMAX, without their timeout.
 void zrandmember(Call& call);
 void zrange(Call& call);
 void zrank(Call& call);

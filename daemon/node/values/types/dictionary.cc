@@ -84,7 +84,7 @@ void Dictionary::for_each(const std::function<void(std::string_view, std::string
     visitor(held[i], is_hash() ? held[i + 1] : std::string_view());
 }
 
-// The entries of the lifetimes stand in the order of their fields.
+// One pass is enough, since the entries of the lifetimes are in the same order as their fields.
 void Dictionary::for_each_field(
     const std::function<void(std::string_view, storage::HashField)>& visitor) {
   const storage::tree::Lifetimes& all_lifetimes = map_->lifetimes();
@@ -101,7 +101,7 @@ void Dictionary::for_each_field(
 }
 
 std::vector<size_t> Dictionary::ranks_of(std::span<const size_t> places) {
-  // Of each field that has ended: how many others stand before it.
+  // For each field that has ended, this counts the living fields before it.
   std::vector<size_t> gaps;
   const size_t first = map_->size() - map_->lifetimes().count;
   for (const Entry& entry : entries({first, first + map_->lifetimes().ended}))
@@ -180,7 +180,7 @@ size_t Dictionary::put(Elements elements, bool keeps_lifetimes) {
 }
 
 size_t Dictionary::put_into_tree(const Elements& elements) {
-  // Of a name that is there twice, the last value counts.
+  // If a name is given twice, its last value counts.
   std::vector<size_t> places;
   for (size_t i = elements.size(); i > 0; i -= stride()) places.push_back(i - stride());
   const auto name_at = [&](size_t i) { return elements[i]; };
@@ -258,7 +258,8 @@ void Dictionary::make_room() {
   constexpr uint64_t kBytesMax = 32 << 20;
   const storage::tree::Lifetimes& before = map_->lifetimes();
   if (before.ended == 0) return;
-  // An edit of an ended field replaces or removes it, but may take a place among the first.
+  // An edit of an ended field replaces or removes that field. It still counts, since the field may
+  // be among the first ones that the removal goes through.
   const auto needs_place = [&](const Edit& edit) {
     return edit.stored ? before.has_ended(edit.stored->expiry_ms) : edit.after.has_value();
   };

@@ -1,4 +1,4 @@
-// DUMP and RESTORE: a value of any type in Redis's own format (daemon/rdb).
+// DUMP and RESTORE, which convert a value of any type to and from Redis's own format (daemon/rdb).
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -69,8 +69,8 @@ void dump_collection(Call& call, ValueType type, std::string& out, uint16_t& ver
   }
 }
 
-// Makes the value of a payload. A few bytes of one can stand for many, so it counts what they
-// become, as memory and as work.
+// Restorer makes the value of a payload. A few bytes of a payload can unpack to very many, so it
+// counts the unpacked bytes, as memory and as work.
 class Restorer final : public storage::StreamVisitor {
  public:
   explicit Restorer(Call& call) : call_(call) {}
@@ -135,7 +135,7 @@ class Restorer final : public storage::StreamVisitor {
     total += bytes;
     if (total > kUnpackedBytesMax) call_.fail("TOOBIG the payload unpacks to more than 64 MiB");
     call_.limit_work();
-    // The elements are in memory as they come, in their order, and as the value.
+    // The elements are in memory three times: as they arrive, sorted, and as the value.
     call_.reserve(unpacked_bytes_ + 3 * made_bytes_);
     return call_.spend(kWorkPerString + bytes / 4);
   }
@@ -154,7 +154,8 @@ class Restorer final : public storage::StreamVisitor {
     if (type_ != ValueType::kString)
       check_size("an element", name.size() + value.size(), storage::kElementBytesMax);
     if (type_ == ValueType::kHash) {
-      constexpr size_t kLifetimeBytes = 64;  // of its two entries, beside the name in each
+      // A lifetime's two entries take this much beside the name in each.
+      constexpr size_t kLifetimeBytes = 64;
       has_lifetimes_ |= expiry_ms != 0;
       if (expiry_ms == 0 || grow(made_bytes_, kLifetimeBytes + 2 * name.size()))
         add_pair(name, value);
@@ -162,7 +163,7 @@ class Restorer final : public storage::StreamVisitor {
       return;
     }
     if (!has_room(name.size() + value.size())) return;
-    if (type_ == kSortedSet) return parts_.add(score + 0.0, name);  // -0 becomes 0
+    if (type_ == kSortedSet) return parts_.add(score + 0.0, name);  // Adding 0 turns -0 into 0.
     parts_.add(type_ == ValueType::kSet ? name : value);
   }
 
@@ -215,8 +216,9 @@ class Restorer final : public storage::StreamVisitor {
 
   Call& call_;
   ValueType type_ = ValueType::kString;
-  CollectionWriter parts_;  // as in a flat value, but in any order; of a stream keys and values
-  std::string expiries_;    // of the fields of a hash
+  // This has the elements of a flat value in any order, or the keys and values of a stream's tree.
+  CollectionWriter parts_;
+  std::string expiries_;  // This has the expiry of each field of a hash.
   bool has_lifetimes_ = false;
   size_t count_ = 0;
   size_t unpacked_bytes_ = 0;
@@ -289,7 +291,7 @@ void restore(Call& call) {
   if (ms > 0) (options.is_absolute ? expiry.at_ms : expiry.in_ms) = ms;
   call.key(1).state.expires_at_ms = 0;
   if (call.exists(1)) set_expiry(call.key(1), expiry, call.keyspace);
-  call.key(1).was_there &= !call.exists(1);  // Valkey calls it new in any case
+  call.key(1).was_there &= !call.exists(1);  // Valkey notifies the key as new in any case.
   call.notify_stored(1, "restore");
   call.reply.simple("OK");
 }

@@ -13,12 +13,12 @@ using storage::HashField;
 
 constexpr const char* kWrongFieldCount =
     "ERR numfields should be greater than 0 and match the provided number of fields";
-// The answers for one field.
+// These numbers are the answers for one field.
 constexpr int64_t kNoField = -2;
 constexpr int64_t kNoLifetime = -1;
 constexpr int64_t kFieldIsRemoved = 2;
 
-// The word FIELDS behind the options that begin at `first`.
+// Returns the index of the word FIELDS, behind the options that begin at `first`.
 size_t fields_word(Call& call, size_t first) {
   size_t at = first;
   while (at < call.size() && !call.is_option(at, "FIELDS")) ++at;
@@ -26,7 +26,7 @@ size_t fields_word(Call& call, size_t first) {
   return at;
 }
 
-// The words behind FIELDS, which is word `at`, and their count.
+// Returns the words behind FIELDS, which is word `at`, and checks them against their count.
 Elements named_fields(Call& call, size_t at, size_t words_each = 1,
                       const char* error = kWrongFieldCount) {
   if (call.failed()) return {};
@@ -37,7 +37,7 @@ Elements named_fields(Call& call, size_t at, size_t words_each = 1,
   return call.failed() ? Elements() : words_from(call, at + 2);
 }
 
-// A time that has passed removes the field; false then.
+// Gives a field this expiry. A time that has passed removes the field, and then it returns false.
 bool give_expiry(Call& call, Dictionary& hash, std::string_view name, std::string_view value,
                  const Expiry& expiry) {
   Keyspace& keyspace = call.keyspace;
@@ -50,7 +50,7 @@ bool give_expiry(Call& call, Dictionary& hash, std::string_view name, std::strin
   return lives;
 }
 
-// Null: no field was changed.
+// A null `event` means that no field was changed.
 void store_and_notify(Call& call, Dictionary& hash, const char* event) {
   hash.store_fields();
   if (event != nullptr) call.notify(1, event);
@@ -80,7 +80,7 @@ void hexpire(Call& call) {
   store_and_notify(call, hash, event);
 }
 
-// Like Valkey, this and httl() take any word for FIELDS.
+// As in Valkey, this function and httl() accept any word in the place of FIELDS.
 void hpersist(Call& call) {
   const Elements names = named_fields(call, 2);
   Dictionary hash(call, 1, ValueType::kHash);
@@ -134,7 +134,7 @@ void hsetex(Call& call) {
   bool lives = true;
   for (size_t i = 0; i < pairs.size(); i += 2)
     lives = give_expiry(call, hash, pairs[i], pairs[i + 1], expiry);
-  // The hash is there for these, also if it is gone in the end.
+  // These events are notified as if the hash existed, even if it is gone in the end.
   if (call.notifies()) {
     Key& key = call.key(1);
     if (!std::exchange(key.was_there, true)) call.keyspace.notified.add(key.name, "new");

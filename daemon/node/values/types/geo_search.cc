@@ -1,5 +1,5 @@
-// GEOSEARCH, GEORADIUS and their kin. They read only the ranges of scores that cover their area.
-// The key of GEORADIUS's STORE is found only while it runs (other_keys.h).
+// GEOSEARCH, GEORADIUS and related commands. They read only the ranges of scores that cover their
+// area. The key behind GEORADIUS's STORE is found only while the command runs (other_keys.h).
 #include <algorithm>
 #include <cmath>
 #include <cstdint>
@@ -21,7 +21,7 @@ struct SearchArea {
 
   Shape shape = Shape::kNone;
   Position centre{};
-  // From the centre to the edge, of a circle or a box.
+  // These are the distances from the centre to the edge of a circle or a box.
   double east_meters = 0;
   double north_meters = 0;
   std::vector<Position> corners{};
@@ -33,7 +33,7 @@ struct SearchArea {
     return {{west.longitude, south.latitude}, {east.longitude, north.latitude}};
   }
 
-  // To the centre; nullopt if it lies outside.
+  // Returns the distance from a position to the centre, or nullopt if it lies outside the area.
   std::optional<double> meters_from(Position at) const {
     if (shape == Shape::kPolygon && !encloses(at)) return std::nullopt;
     if (shape == Shape::kBox) {
@@ -47,7 +47,7 @@ struct SearchArea {
     return meters;
   }
 
-  // By the even-odd rule: a ray to the east crosses an odd number of edges.
+  // By the even-odd rule, a position is inside if a ray to the east crosses an odd number of edges.
   bool encloses(Position at) const {
     bool is_inside = false;
     Position from = corners.back();
@@ -62,7 +62,7 @@ struct SearchArea {
   }
 };
 
-// Where the sum of their directions from the middle of the earth points.
+// Returns the position to which the sum of the corners' directions from the earth's centre points.
 Position centroid_of(const std::vector<Position>& corners) {
   double x = 0;
   double y = 0;
@@ -78,7 +78,8 @@ Position centroid_of(const std::vector<Position>& corners) {
           std::atan2(z, std::sqrt(x * x + y * y)) / geo::kRadiansPerDegree};
 }
 
-// What the words of a search ask for. Their errors come in the order of Valkey's.
+// GeoQuery has what the words of a search ask for. It checks them in Valkey's order, so that the
+// same error comes first.
 class GeoQuery {
  public:
   enum class Order : uint8_t { kNone, kNearest, kFarthest };
@@ -102,14 +103,14 @@ class GeoQuery {
   bool with_distance = false;
   bool with_score = false;
   bool with_position = false;
-  size_t destination = 0;  // its word; 0: none
+  size_t destination = 0;  // This word names the key to store into, unless it is 0.
   bool stores_distance = false;
 
  private:
   using Shape = SearchArea::Shape;
   enum class Origin : uint8_t { kNone, kMember, kPosition, kCentroid };
 
-  // Those of GEORADIUS that have fixed places. Returns the word behind them.
+  // Reads the words of GEORADIUS that have fixed places. Returns the index of the next word.
   size_t take_words_of_radius() {
     const bool is_by_member = name_.contains("bymember");
     const size_t radius = 2 + (is_by_member ? take_member(2) : take_position(2));
@@ -117,7 +118,8 @@ class GeoQuery {
     return radius + 2;
   }
 
-  // This and the following return how many words they have read, but for the option's name.
+  // This function and the take_ functions below return how many words they have read, not counting
+  // the option's name.
   size_t take_option(size_t i) {
     const auto has = [&](std::string_view option, size_t words) {
       return is_search_ && call_.is(i, option) && i + words < call_.size();
@@ -161,7 +163,7 @@ class GeoQuery {
     }
   }
 
-  // An option may stand there again, but none that contradicts it.
+  // An option may be repeated, but not contradicted.
   template <typename Choice>
   void choose(Choice& chosen, Choice choice) {
     if (chosen != Choice::kNone && chosen != choice) call_.fail(kSyntaxError);
@@ -246,7 +248,7 @@ struct FoundPlace {
   ScoredMember member;
 };
 
-// Leaves the first so many in the order of the query.
+// Sorts the places as the query asks, and keeps only the first `query.count`.
 void keep_first_places(Call& call, const GeoQuery& query, std::vector<FoundPlace>& places) {
   const auto precedes = [&](const FoundPlace& a, const FoundPlace& b) {
     return query.order == GeoQuery::Order::kNearest ? a.meters < b.meters : b.meters < a.meters;
@@ -259,7 +261,7 @@ void keep_first_places(Call& call, const GeoQuery& query, std::vector<FoundPlace
 std::vector<FoundPlace> find_places(Call& call, SortedSet& set, const GeoQuery& query) {
   constexpr uint64_t kWorkPerMember = 15;
   constexpr size_t kFirstPartOfAny = 64;
-  // All ranks first, so that one run asks for the pages of all.
+  // All ranks are looked up first, so that one run asks for the pages of all of them.
   std::vector<Range> ranges;
   for (const auto& [begin, end] : geo::ranges_covering(query.area.bounds())) {
     const size_t first = set.count_before({begin, {}});
@@ -276,7 +278,7 @@ std::vector<FoundPlace> find_places(Call& call, SortedSet& set, const GeoQuery& 
     places.push_back({*meters, member});
     if (places.size() / 4 > query.count) keep_first_places(call, query, places);
   };
-  // ANY reads in growing parts, and no further than it has to.
+  // With ANY, the search reads in growing parts, and stops as soon as it has enough.
   size_t part_max = query.takes_any ? kFirstPartOfAny : SIZE_MAX;
   for (Range rest : ranges) {
     while (rest.size() > 0 && !has_enough() && !(query.takes_any && call.is_void())) {

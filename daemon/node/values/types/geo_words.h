@@ -7,9 +7,9 @@
 
 namespace torc::node::commands {
 
-// A longitude, and the latitude behind it.
+// Returns the position whose longitude is word `i`, and whose latitude is the next word.
 geo::Position position_at(Call& call, size_t i);
-// How many meters M, KM, FT or MI has.
+// Returns the length in meters of the unit in word `i`: M, KM, FT or MI.
 double meters_of_unit_at(Call& call, size_t i);
 
 void show_position(Call& call, geo::Position position);

@@ -8,10 +8,10 @@ namespace torc::node::geo {
 namespace {
 
 constexpr double kEarthRadiusMeters = 6372797.560856;
-// Of each axis. Its very end has the number behind the last cell.
+// Each axis has so many cells. Its very end gets the number behind the last cell.
 constexpr uint32_t kCells = 1 << 26;
 
-// On an axis from -`limit` to `limit`.
+// Returns the cell of a coordinate on an axis that runs from -`limit` to `limit`.
 uint32_t cell_of(double degrees, double limit) {
   return static_cast<uint32_t>((std::clamp(degrees, -limit, limit) + limit) / (2 * limit) * kCells);
 }
@@ -21,7 +21,7 @@ double centre_of(uint32_t cell, double limit) {
   return std::min((edge(cell) + edge(cell + 1.0)) / 2, limit);
 }
 
-// Bit n becomes bit 2n.
+// Moves each bit n to bit 2n.
 uint64_t spread(uint64_t bits) {
   bits = (bits | bits << 16) & 0x0000ffff0000ffff;
   bits = (bits | bits << 8) & 0x00ff00ff00ff00ff;
@@ -30,7 +30,7 @@ uint64_t spread(uint64_t bits) {
   return (bits | bits << 1) & 0x5555555555555555;
 }
 
-// The inverse.
+// This is the inverse of spread().
 uint32_t even_bits(uint64_t bits) {
   bits &= 0x5555555555555555;
   bits = (bits | bits >> 1) & 0x3333333333333333;
@@ -44,7 +44,7 @@ uint64_t interleaved(uint32_t column, uint32_t row) {
   return spread(column) << 1 | spread(row);
 }
 
-// From the first cell of an axis up to and with the last.
+// A span of cells on one axis, which includes both `first` and `last`.
 struct CellSpan {
   uint32_t first = 0;
   uint32_t last = 0;
@@ -52,7 +52,7 @@ struct CellSpan {
   static CellSpan of(double low, double high, double limit) {
     return {cell_of(low, limit), cell_of(high, limit)};
   }
-  // In squares whose side is 2^`level` cells.
+  // Returns how many squares with a side of 2^`level` cells the span touches.
   uint64_t squares(int level) const { return (last >> level) - (first >> level) + 1; }
 };
 
@@ -75,7 +75,7 @@ std::string text_of(Position position) {
       interleaved(cell_of(position.longitude, kLongitudeMax), cell_of(position.latitude, 90));
   std::string text;
   for (int shift = 47; shift >= 0; shift -= 5) text += kDigits[bits >> shift & 31];
-  return text + '0';  // for which there are too few bits
+  return text + '0';  // There are too few bits for the last character.
 }
 
 double meters_between(Position from, Position to) {
@@ -93,7 +93,8 @@ double meters_between(Position from, Position to) {
 Bounds bounds_around(Position centre, double east_meters, double north_meters) {
   constexpr double kRoundingDegrees = 1e-6;
   const double north = north_meters / kEarthRadiusMeters / kRadiansPerDegree + kRoundingDegrees;
-  // The haversine formula, solved for the longitude where the meridians are nearest.
+  // This is the haversine formula, solved for the longitude at the latitude where the meridians are
+  // closest.
   const double outermost = std::min(std::fabs(centre.latitude) + north, kLatitudeMax);
   const double half_angle = std::min(east_meters / kEarthRadiusMeters, std::numbers::pi) / 2;
   const double sine = std::sin(half_angle) / std::cos(outermost * kRadiansPerDegree);
@@ -103,7 +104,7 @@ Bounds bounds_around(Position centre, double east_meters, double north_meters) {
 }
 
 std::vector<ScoreRange> ranges_covering(const Bounds& bounds) {
-  // More would fit the bounds better, but each takes two descents of the tree.
+  // More squares would fit the bounds better, but each takes two descents of the tree.
   constexpr uint64_t kSquaresMax = 16;
   const auto [west, south] = bounds.south_west;
   const auto [east, north] = bounds.north_east;
@@ -118,7 +119,7 @@ std::vector<ScoreRange> ranges_covering(const Bounds& bounds) {
     for (const CellSpan& span : spans) columns += span.squares(level);
     return columns * rows.squares(level);
   };
-  int level = 1;  // so that a double holds each end of a range exactly
+  int level = 1;  // From level 1 on, a double represents each end of a range exactly.
   while (count_squares(level) > kSquaresMax) ++level;
 
   std::vector<uint64_t> squares;

@@ -103,7 +103,8 @@ std::vector<size_t> pick_at_random(Call& call, int64_t count, size_t size) {
   }
   std::iota(picked.begin(), picked.end(), 0);
   if (wanted == size) return picked;
-  // The beginning of a shuffle. Of the places behind it, only those are kept that have changed.
+  // This is the beginning of a Fisher-Yates shuffle. Of the places behind that beginning, only
+  // those that have changed are kept in memory.
   std::unordered_map<size_t, size_t> behind;
   for (size_t i = 0; i < wanted; ++i) {
     const size_t other = i + call.random() % (size - i);

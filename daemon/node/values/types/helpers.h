@@ -16,7 +16,7 @@
 
 namespace torc::node::commands {
 
-// Positions from `begin` up to, and without, `end`.
+// A range of positions, which includes `begin` but not `end`.
 struct Range {
   size_t begin = 0;
   size_t end = 0;
@@ -24,14 +24,15 @@ struct Range {
   size_t size() const { return end - begin; }
   bool operator==(const Range&) const = default;
 };
-// From index `first` to index `last` of so many elements. Negative ones count from the end.
+// Returns the range from index `first` to index `last` among so many elements. Negative indexes
+// count from the end.
 Range range_of(int64_t first, int64_t last, size_t size);
-// The same for the bytes of a string. As in Redis 7, an end before the value stands for its first
-// byte, unless the range is reversed.
+// Like range_of(), for the bytes of a string. As in Redis 7, an end before the value stands for its
+// first byte, unless the range is reversed.
 Range byte_range_of(int64_t first, int64_t last, size_t size);
 
-// Finds names among elements that grow at their end, of which one in `stride` is a name. The first
-// searches go through them; more are worth a table.
+// NameIndex finds names in a list of elements that may grow at its end, and in which every
+// `stride`-th element is a name. The first searches are linear, and later ones use a hash table.
 class NameIndex {
  public:
   explicit NameIndex(const Elements& elements, size_t stride = 1)
@@ -43,7 +44,7 @@ class NameIndex {
   const Elements& elements_;
   const size_t stride_;
   size_t searches_ = 0;
-  size_t indexed_ = 0;  // elements
+  size_t indexed_ = 0;  // So many elements are covered by the table.
   std::unordered_map<std::string_view, size_t, KeyHash> places_;
 };
 
@@ -51,7 +52,8 @@ inline uint64_t work_to_sort(size_t count) {
   return count * std::bit_width(count);
 }
 
-// Before a reply of elements that a command has combined or sorted: a long one is a listing.
+// Called before the reply of a command that has combined or sorted elements. A long reply counts as
+// a listing (Call::expect_listing()).
 template <typename All, typename Name = std::identity>
 void expect_names(Call& call, const All& all, uint64_t frame_bytes, Name name_of = {}) {
   uint64_t bytes = 0;
@@ -60,19 +62,21 @@ void expect_names(Call& call, const All& all, uint64_t frame_bytes, Name name_of
     call.expect_listing(bytes, likely);
 }
 
-// The words from number `first` on.
+// Returns the words from number `first` on.
 Elements words_from(const Call& call, size_t first);
 
-// An integer whose sign tells a direction. Fails for the lowest, which has no opposite.
+// Returns an integer whose sign tells a direction. Fails the call for the lowest integer, which
+// cannot be negated.
 int64_t negatable_at(Call& call, size_t i);
 
-// A name as an error shows it.
+// Returns a name as an error message shows it.
 std::string quoted_name(std::string_view name);
-// Of OBJECT, XGROUP and XINFO: the error if the subcommand is unknown, or takes another number of
-// words.
+// Returns the error if the subcommand of OBJECT, XGROUP or XINFO is unknown, or takes another
+// number of words.
 std::string flaw_of_subcommand(const Arguments& arguments);
 
-// So many different positions of `size`, or all; with a negative count, that many which may repeat.
+// Returns `count` distinct random positions below `size`, or all if there are fewer. With a
+// negative count, it returns that many positions, which may repeat.
 std::vector<size_t> pick_at_random(Call& call, int64_t count, size_t size);
 
 // The words behind the key of HRANDFIELD, SRANDMEMBER and ZRANDMEMBER.
@@ -83,8 +87,8 @@ struct PickOptions {
   // `with` is the option that asks for values, if there is one.
   static PickOptions of(Call& call, std::string_view with = {});
 };
-// Begins a reply of so many names, each with its value if `with_values`; begin_pair() comes before
-// each.
+// Begins a reply of so many names, each with its value if `with_values`. The caller must call
+// begin_pair() before each name.
 void begin_pairs(Call& call, size_t count, bool with_values);
 void begin_pair(Call& call, bool with_values);
 
@@ -93,7 +97,7 @@ struct ScanOptions {
   uint64_t cursor = 0;
   size_t count = 10;
   std::optional<Glob> pattern{};
-  bool with_values = true;  // or scores
+  bool with_values = true;  // In ZSCAN, the values are the scores.
 
   static ScanOptions of(Call& call, ValueType type);
   bool wants(Call& call, std::string_view name) const;
@@ -102,15 +106,15 @@ void answer_scan(Call& call, uint64_t cursor, const Elements& found);
 
 // The words of LMPOP, ZMPOP, BLMPOP and BZMPOP.
 struct PopOptions {
-  Range keys;  // their words
+  Range keys;  // These words are the keys.
   bool is_from_end = false;
   size_t count = 1;
 
   static PopOptions of(Call& call, ValueType type);
 };
-// Of these words, the first that names a key with a value; 0: none does.
+// Returns the first of these words that names a key with a value, or 0 if none does.
 size_t first_filled(Call& call, ValueType type, Range keys);
-// Of the word LEFT or RIGHT.
+// Returns true if word `i` is RIGHT. Fails the call unless it is LEFT or RIGHT.
 bool is_right(Call& call, size_t i);
 
 }  // namespace torc::node::commands

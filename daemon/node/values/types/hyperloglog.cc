@@ -15,7 +15,8 @@
 namespace torc::node::hyperloglog {
 namespace {
 
-// The header: the magic, the encoding, three unused bytes, and a count whose top bit means stale.
+// The header has the magic, the encoding, three unused bytes, and a count whose top bit marks it as
+// stale.
 constexpr std::string_view kMagic = "HYLL";
 constexpr size_t kEncodingAt = 4;
 constexpr size_t kCacheAt = 8;
@@ -27,9 +28,9 @@ constexpr size_t kIndexBits = std::countr_zero(kRegisters);
 constexpr size_t kRankMax = 64 - kIndexBits + 1;
 constexpr size_t kRegisterBits = 6;
 constexpr size_t kDenseBytes = kHeaderBytes + kRegisters * kRegisterBits / 8;
-constexpr size_t kSparseBytesMax = 3000;  // Redis's hll-sparse-max-bytes
+constexpr size_t kSparseBytesMax = 3000;  // This is Redis's hll-sparse-max-bytes.
 
-// Of up to eight bytes.
+// REQUIRES: there are at most eight bytes.
 uint64_t little_endian(std::string_view bytes) {
   uint64_t number = 0;
   for (size_t i = 0; i < bytes.size(); ++i)
@@ -37,7 +38,7 @@ uint64_t little_endian(std::string_view bytes) {
   return number;
 }
 
-// MurmurHash64A (Appleby, 2008), with Redis's seed.
+// This is MurmurHash64A (Appleby, 2008), with Redis's seed.
 uint64_t murmur_hash(std::string_view bytes) {
   constexpr uint64_t kSeed = 0xadc83b19;
   constexpr uint64_t kFactor = 0xc6a4a7935bd1e995;
@@ -96,10 +97,10 @@ constexpr size_t kShortZerosMax = 64;
 struct RegisterRun {
   uint8_t rank = 0;
   size_t length = 0;
-  size_t bytes = 1;  // that it takes
+  size_t bytes = 1;  // The encoded run has this size.
 };
 
-// Nullopt at the end, and for half a run.
+// Returns nullopt at the end of the counter, and for a run that is cut off.
 std::optional<RegisterRun> run_at(std::string_view counter, size_t at) {
   if (at >= counter.size()) return std::nullopt;
   const size_t code = static_cast<uint8_t>(counter[at]);
@@ -117,7 +118,8 @@ std::string encode_run(uint8_t rank, size_t length) {
   return {static_cast<char>(0x40 | more >> 8), static_cast<char>(more)};
 }
 
-// Joins neighbours of one rank. It looks exactly as far as Redis does, so that the bytes are equal.
+// Joins neighbouring runs of the same rank. It looks exactly as far as Redis does, so that the
+// bytes are equal.
 void join_runs(std::string& counter, size_t at) {
   constexpr int kLooks = 5;
   for (int look = 0; look < kLooks; ++look) {
@@ -133,20 +135,21 @@ void join_runs(std::string& counter, size_t at) {
   }
 }
 
-// Where a run begins.
+// A run begins at this byte, and with this register.
 struct RunPlace {
   size_t at = kHeaderBytes;
   size_t index = 0;
 };
 
-// Nullopt: the sparse encoding has no room for it. The search begins at `start`, and moves that to
-// where one for a higher register can begin: a run too far back to be joined with that register.
+// Returns nullopt if the sparse encoding has no room for the observation. The search begins at
+// `start`. It advances `start` for the search for a higher register, but only to a run that is too
+// far back to be joined with that register.
 std::optional<Change> observe_sparse(std::string& counter, Observation observation, RunPlace& start,
                                      uint64_t& work) {
   if (observation.rank > kSparseRankMax) return std::nullopt;
   size_t at = start.at;
   size_t previous_at = at;
-  size_t offset = observation.index - start.index;  // from the first register of the run
+  size_t offset = observation.index - start.index;  // This counts from the run's first register.
   std::optional<RegisterRun> run = run_at(counter, at);
   for (; run && offset >= run->length; run = run_at(counter, at)) {
     if (offset >= kRankRunMax) start = {at, observation.index - offset};
@@ -194,7 +197,8 @@ int64_t estimate(const Registers& registers) {
   double sum = kAll * tau(1 - with_rank[kRankMax] / kAll);
   for (size_t rank = kRankMax - 1; rank > 0; --rank) sum = (sum + with_rank[rank]) / 2;
   sum += kAll * sigma(with_rank[0] / kAll);
-  // Only registers that were written by hand get beyond an integer. Redis then answers the lowest.
+  // Only registers that were written by hand can overflow an integer. Redis then answers the lowest
+  // integer.
   const double count = sum > 0 ? kAlpha * kAll * kAll / sum : INFINITY;
   return count < 0x1p63 ? std::llround(count) : INT64_MIN;
 }
@@ -218,7 +222,8 @@ bool is_dense(std::string_view counter) {
 std::optional<int64_t> count(std::string_view counter, uint64_t& work) {
   const auto cached = static_cast<int64_t>(little_endian(counter.substr(kCacheAt, 8)));
   if (cached >= 0) return cached;
-  // By a hash of the bytes, so none is ever out of date. The work does not tell what is known.
+  // The cache is keyed by a hash of the bytes, so no entry is ever out of date. The same work is
+  // counted for a hit and a miss, which keeps runs deterministic.
   struct Known {
     XXH128_hash_t hash;
     int64_t count;

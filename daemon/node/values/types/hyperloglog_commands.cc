@@ -14,7 +14,8 @@ namespace hll = hyperloglog;
 constexpr const char* kNoCounter = "WRONGTYPE Key is not a valid HyperLogLog string value.";
 constexpr const char* kCorruptCounter = "INVALIDOBJ Corrupted HLL object detected";
 
-// The counter of the key in this word, whose string it is; empty if there is none.
+// Returns the counter in `string`, the value of the key in word `i`. It is empty if the key has
+// none.
 std::string_view counter_in(Call& call, size_t i, StringValue& string) {
   const std::string_view value = string.size() <= kValueBytesMax ? string.view(string.all()) : "";
   if (call.exists(i) && !hll::is_counter(value)) call.fail(kNoCounter);
@@ -33,14 +34,14 @@ void store_counter(Call& call, std::string counter) {
   call.notify(1, "pfadd");
 }
 
-// Of all keys of a command.
+// The union of the counters of all keys of a command.
 struct CounterUnion {
   hll::Registers registers{};
   bool has_dense = false;
 
   static CounterUnion of(Call& call) {
     CounterUnion all;
-    uint64_t work = hll::kRegisters / 2;  // for the pass over the result
+    uint64_t work = hll::kRegisters / 2;  // The pass over the result takes this work.
     for (size_t i = 1; i < call.size() && !call.failed(); ++i) {
       StringValue string(call, i);
       const std::string_view counter = counter_in(call, i, string);
@@ -59,7 +60,7 @@ struct CounterUnion {
 void pfadd(Call& call) {
   std::string counter = counter_to_change(call);
   bool has_changed = !call.exists(1);
-  hll::Registers tried{};  // spares repeated elements the search through a sparse counter
+  hll::Registers tried{};  // This spares repeated elements the search in a sparse counter.
   uint64_t work = counter.size() / kBytesPerWork;
   for (size_t i = 2; i < call.size() && !call.failed(); ++i) {
     const auto seen = hll::Observation::of(call[i]);
@@ -76,7 +77,7 @@ void pfadd(Call& call) {
   if (has_changed) store_counter(call, std::move(counter));
 }
 
-// Unlike Redis it leaves no count in the header: that would make a write of each read.
+// Unlike Redis, this leaves no count in the header, which would turn each read into a write.
 void pfcount(Call& call) {
   if (call.size() > 2) return call.reply.integer(hll::estimate(CounterUnion::of(call).registers));
   StringValue string(call, 1);

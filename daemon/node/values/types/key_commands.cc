@@ -13,7 +13,7 @@ namespace {
 
 constexpr const char* kSameKeys = "ERR source and destination objects are the same";
 
-// The name of Valkey's nearest form. REQUIRES: it has a value.
+// Returns the name of the encoding of Valkey that comes closest. REQUIRES: the key has a value.
 std::string_view encoding_of(const KeyState& state) {
   constexpr size_t kEmbeddedBytesMax = 44;
   const std::string& value = *state.value;
@@ -155,7 +155,7 @@ void time(Call& call) {
   call.reply.bulk(std::to_string(ms % 1000 * 1000));
 }
 
-// The message goes out when the command has happened.
+// The message is only noted here. It is published once the request has taken effect.
 void publish(Call& call) {
   constexpr size_t kFrameBytes = 16;
   if (is_reserved_channel(call[1])) return call.fail(kReservedChannelError);

@@ -12,19 +12,21 @@
 namespace torc::node::commands {
 namespace {
 
-// Bytes that follow each other in both strings, by where they begin in each.
+// A run of bytes that both strings contain, with its start in each.
 struct CommonRun {
   size_t in_first = 0;
   size_t in_second = 0;
   size_t length = 0;
 };
 
-// From the last to the first. Of several subsequences of one length, the one that Valkey finds.
-// REQUIRES: one of the strings has less than 64 KiB.
+// Returns the runs of the longest common subsequence, from the last to the first. Of several
+// equally long subsequences it picks the one that Valkey finds. REQUIRES: one of the strings is
+// shorter than 64 KiB.
 std::vector<CommonRun> common_runs(std::string_view first, std::string_view second) {
-  // For each pair of prefixes, whether the way back drops a byte of the first.
+  // For each pair of prefixes, a bit tells whether the way back drops a byte of the first string.
   std::vector<uint64_t> drops_first(first.size() * second.size() / 64 + 1);
-  std::vector<uint16_t> lengths(first.empty() ? 0 : second.size());  // one row of the table
+  // This is one row of the table.
+  std::vector<uint16_t> lengths(first.empty() ? 0 : second.size());
   size_t cell = 0;
   for (const char byte : first) {
     uint16_t diagonal = 0;
@@ -80,7 +82,7 @@ struct LcsOptions {
 }  // namespace
 
 void lcs(Call& call) {
-  constexpr size_t kCellsMax = 128 << 20;  // as in Valkey
+  constexpr size_t kCellsMax = 128 << 20;  // Valkey has the same limit.
   for (const size_t i : {1, 2}) {
     if (call.exists(i) && shown_type(call.key(i).state.type) != ValueType::kString)
       call.fail("ERR The specified keys must contain string values");

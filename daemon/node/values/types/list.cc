@@ -24,7 +24,8 @@ void List::for_each(Range range, const std::function<void(std::string_view)>& vi
 std::vector<size_t> List::find(std::string_view element, const Search& search) {
   const size_t end = std::min(search.looked_at_max, size());
   std::vector<size_t> places;
-  // In growing parts: a near match reads little, and a far one waits for pages a few times only.
+  // The search reads in growing parts, so a near match reads little, and a far one waits for pages
+  // only a few times.
   size_t part = map_ && search.matches_max < end ? 256 : end;
   for (size_t seen = 0; seen < end && !call_.is_void(); seen += part, part *= 8) {
     part = std::min(part, end - seen);
@@ -81,8 +82,8 @@ void List::set(size_t place, std::string_view element) {
 }
 
 void List::insert(size_t place, std::string_view element) {
-  // Only insertions that halve one gap again and again make positions long, by two bits each. Then
-  // the list is stored anew, unless that costs more than they do.
+  // Only insertions that halve one gap again and again make positions long, by two bits each. The
+  // list is then stored anew, unless that costs more than the long positions do.
   constexpr size_t kPositionBytesMax = 128;
   constexpr uint64_t kRebuiltBytesMax = 16 << 20;
   if (place == 0 || place == size()) return push(place > 0, {element});

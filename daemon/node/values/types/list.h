@@ -1,5 +1,5 @@
-// List: a list, small or large. At the left end of a flat one, and to push on its right, it does
-// not go through the elements. Pure.
+// List: a list, small or large. Operations at the left end of a flat list, and pushes on its right,
+// do not go through its elements. Pure.
 #pragma once
 
 #include <functional>
@@ -21,20 +21,20 @@ class List : public StoredCollection {
     size_t looked_at_max = SIZE_MAX;
   };
 
-  // They last until the next call.
+  // Returns the elements of a range. The span is valid until the next call.
   std::span<const std::string_view> elements(Range range);
   void for_each(Range range, const std::function<void(std::string_view)>& visitor,
                 bool from_right = false);
-  // Its places, in the order in which they are met.
+  // Returns the places of the element, in the order in which the search meets them.
   std::vector<size_t> find(std::string_view element, const Search& search);
 
-  // One after the other.
+  // Pushes the elements one after the other.
   void push(bool at_right, Elements added);
-  // REQUIRES: place < size(), or place <= size() to insert
+  // REQUIRES: place < size() for set(), and place <= size() for insert().
   void set(size_t place, std::string_view element);
   void insert(size_t place, std::string_view element);
   void keep_only(Range range);
-  // REQUIRES: there are some, in ascending order.
+  // REQUIRES: the places are not empty, and in ascending order.
   void remove(std::span<const size_t> places);
 
  private:

@@ -16,7 +16,8 @@ bool names_right(const Call& call) {
   return equals_word(call[0].substr(0, 1), "R");
 }
 
-// Shows them, the outermost first. REQUIRES: the list has so many.
+// Removes so many elements and adds them to the reply, the outermost first. REQUIRES: the list has
+// that many.
 void pop_elements(Call& call, List& list, bool at_right, size_t count) {
   if (count == 0) return;
   const size_t size = list.size();
@@ -31,7 +32,7 @@ void notify_pop(Call& call, size_t key, bool at_right) {
   call.notify(key, at_right ? "rpop" : "lpop");
 }
 
-// Of the index in word 2; empty if the list has no such element.
+// Returns the place of the index in word 2. It is empty if the list has no such element.
 Range place_in(Call& call, size_t size) {
   const int64_t index = call.integer(2);
   return range_of(index, index, size);
@@ -39,8 +40,8 @@ Range place_in(Call& call, size_t size) {
 
 struct FindOptions {
   int64_t rank = 1;
-  std::optional<size_t> count{};  // 0: all
-  size_t looked_at_max = 0;       // 0: all
+  std::optional<size_t> count{};  // 0 asks for all matches.
+  size_t looked_at_max = 0;  // 0 sets no limit.
 
   static FindOptions of(Call& call) {
     FindOptions options;
@@ -132,7 +133,7 @@ void lmove(Call& call) {
   pop_elements(call, source, from_right, 1);
   List(call, 2).push(to_right, {moved});
   if (call.is_void()) popped = before;
-  // It may have been empty in between.
+  // A list that is moved onto itself may have been empty in between, and so have lost its expiry.
   if (call[1] == call[2]) popped.state.expires_at_ms = before.state.expires_at_ms;
   call.notify(2, to_right ? "rpush" : "lpush");
   notify_pop(call, 1, from_right);

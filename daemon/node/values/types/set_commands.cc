@@ -36,7 +36,7 @@ Elements ordered_members(Call& call, Dictionary& set) {
   return members;
 }
 
-// Of the keys in these words.
+// Returns the result of the operation on the sets that these words name.
 Elements combined_keys(Call& call, SetOperation operation, Range words) {
   // An intersection begins with the smallest set, so that large ones need not be read.
   size_t first = words.begin;
@@ -49,7 +49,8 @@ Elements combined_keys(Call& call, SetOperation operation, Range words) {
   Elements result = ordered_members(call, first_set);
   for (size_t i = words.begin; i < words.end && !call.failed(); ++i) {
     if (i == first) continue;
-    // What these need of a set depends on the result so far.
+    // A void call stops here, since the pages that an intersection or a difference needs depend on
+    // the result so far.
     if (operation != SetOperation::kUnion && call.is_void()) break;
     call.keyspace.work += result.size();
     Dictionary set(call, i, kSet);

@@ -25,7 +25,7 @@ struct SortOptions {
   bool keeps_order = false;
   std::optional<std::string_view> by{};
   Elements gets{};
-  size_t destination = 0;  // its word; 0: none
+  size_t destination = 0;  // This word names the key to store into, unless it is 0.
 
   static SortOptions of(Call& call) {
     SortOptions options;
@@ -67,13 +67,13 @@ bool reach_for_sort(Call& call, std::string_view key) {
   return !call.failed();
 }
 
-// Copies of the strings in pages that patterns have named, by their keys.
+// Copies of the paged strings that patterns have named, by their keys.
 struct CopiedStrings {
   std::map<std::string, std::string> by_key;
   size_t bytes = 0;
 };
 
-// What a pattern of BY or GET stands for with this element: a string, or the field of a hash.
+// Returns what a pattern of BY or GET yields for this element: a string, or a field of a hash.
 std::optional<std::string_view> look_up_pattern(Call& call, std::string_view pattern,
                                                 std::string_view element, CopiedStrings& copies) {
   if (pattern == "#") return element;
@@ -85,7 +85,7 @@ std::optional<std::string_view> look_up_pattern(Call& call, std::string_view pat
   name.replace(star, 1, element);
   if (!reach_for_sort(call, name)) return std::nullopt;
 
-  // A call of its own, whose only word is that key.
+  // The key is read through a call of its own, whose only word is the key's name.
   const std::array<Arguments::Span, 1> spans{{{0, name.size()}}};
   const Arguments words(name, spans);
   std::string unused;
@@ -135,7 +135,7 @@ void sort_by_weight(Call& call, const SortOptions& options, std::vector<SortedEl
     element.weight =
         options.by ? look_up_pattern(call, *options.by, element.name, copies) : element.name;
     if (options.is_alphabetic || !element.weight) continue;
-    // Redis reads it as a C string.
+    // Redis reads the weight as a C string.
     const auto number = parse_score(element.weight->substr(0, element.weight->find('\0')));
     if (!number) return call.fail("ERR One or more scores can't be converted into double");
     element.score = *number;

@@ -1,5 +1,5 @@
-// SortedSet: a sorted set, small or large; and how the commands sort, answer and store members.
-// Pure.
+// SortedSet: a sorted set, small or large. This file also has the functions with which commands
+// sort, answer and store members. Pure.
 #pragma once
 
 #include <functional>
@@ -23,17 +23,17 @@ class SortedSet : public StoredCollection {
 
   struct Change {
     std::string_view name;
-    std::optional<double> before;  // none: it is no member
+    std::optional<double> before;  // This is empty if the name is no member.
     std::optional<double> after;
   };
 
   std::optional<double> score_of(std::string_view name);
-  // How many members come before this one, which need not be there.
+  // Returns how many members come before this one, which need not exist.
   size_t count_before(const ScoredMember& member);
-  // How many have a score up to and with this one.
+  // Returns how many members have at most this score.
   size_t count_up_to(double score);
-  // How many come before the first whose name is not below this one. As in Redis, that means
-  // something only if all have one score.
+  // Returns how many members come before the first one whose name is not below this name. As in
+  // Redis, that is meaningful only if all members have the same score.
   size_t count_before_name(std::string_view name);
   Members members(Range range);
   void for_each(Range range, const std::function<void(const ScoredMember&)>& visitor,
@@ -42,7 +42,7 @@ class SortedSet : public StoredCollection {
   // Answers a step of ZSCAN.
   void scan(const ScanOptions& options);
 
-  // REQUIRES: their names differ.
+  // REQUIRES: the names of the changes are distinct.
   void change(std::span<const Change> changes);
   void remove(Range range);
 
@@ -57,7 +57,7 @@ class SortedSet : public StoredCollection {
   NameIndex index_{flat_names_};
 };
 
-// Of ZADD and GEOADD.
+// The options of ZADD and GEOADD.
 struct AddOptions {
   bool only_new = false;
   bool only_known = false;
@@ -66,15 +66,15 @@ struct AddOptions {
   bool counts_changes = false;
   bool increments = false;
 
-  // False if word `i` is none of them.
+  // Takes word `i` as an option. Returns false if it is none.
   bool take(const Call& call, size_t i);
 };
-// To the first key, and answers as ZADD.
+// Adds the members to the first key, and answers as ZADD does.
 void add_members(Call& call, const AddOptions& options, std::span<const ScoredMember> members);
 
 void sort_members(Call& call, std::span<ScoredMember> members);
 CollectionWriter encoded(std::span<const ScoredMember> members);
-// Of a reply that begin_pairs() has begun.
+// Adds a member to a reply that begin_pairs() has begun.
 void show_member(Call& call, const ScoredMember& member, bool with_score);
 void answer_members(Call& call, std::span<const ScoredMember> members, bool with_scores);
 

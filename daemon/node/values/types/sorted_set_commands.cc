@@ -32,10 +32,10 @@ struct Outermost {
   size_t word;
   const char* event;
   Range range;
-  Members members;  // from the outside in
+  Members members;  // The outermost member comes first.
 };
 
-// ZUNION, ZINTER, ZDIFF and their kin.
+// Combination runs ZUNION, ZINTER, ZDIFF and related commands.
 struct Combination {
   enum class Aggregate { kSum, kMin, kMax };
   struct Source {
@@ -63,9 +63,10 @@ struct Combination {
     return call.key(i).state.type == ValueType::kSet ? ValueType::kSet : kSortedSet;
   }
 
-  // All, or of a large source only those that are `wanted`. The members of a set have the score 1.
+  // Returns all members of a source, or of a large source only the `wanted` ones. The members of a
+  // plain set have the score 1.
   static Members members_in(Call& call, const Source& source, const Elements* wanted) {
-    constexpr size_t kWorkOfMember = 40;  // for its place in a map
+    constexpr size_t kWorkOfMember = 40;  // A member's place in a map takes this work.
     Members members;
     if (type_at(call, source.word) == ValueType::kSet) {
       Dictionary set(call, source.word, ValueType::kSet);
@@ -88,7 +89,7 @@ struct Combination {
     return members;
   }
 
-  // Returns the word behind it.
+  // Reads the option at word `i`, and returns the index of the next word.
   size_t take_option(Call& call, size_t i) {
     const bool has_scores = !is_difference() && !counts();
     if (has_scores && call.is(i, "WEIGHTS") && i + sources.size() < call.size()) {
@@ -110,7 +111,7 @@ struct Combination {
     return i + 1;
   }
 
-  // What is no number, as the sum of both infinities, counts as 0.
+  // A NaN, such as the sum of both infinities, counts as 0.
   static double or_zero(double score) { return std::isnan(score) ? 0 : score; }
   double joined(double a, double b) const {
     if (aggregate == Aggregate::kSum) return or_zero(a + b);
@@ -118,12 +119,13 @@ struct Combination {
   }
 
   Members result(Call& call) {
-    // As in Redis, so that sums are rounded alike.
+    // The sources are sorted by size as in Redis, so that sums are rounded alike.
     if (!is_difference()) std::ranges::stable_sort(sources, {}, &Source::size);
     const bool is_union = name.starts_with("zunion");
     Elements names;
     NameIndex index(names);
-    std::vector<std::pair<double, size_t>> found;  // the score of each, and in how many it is
+    // For each name, this has its score and the number of sources that contain it.
+    std::vector<std::pair<double, size_t>> found;
     for (const Source& source : sources) {
       const bool adds = is_union || &source == &sources.front();
       for (const ScoredMember& member : members_in(call, source, adds ? nullptr : &names)) {
@@ -141,7 +143,7 @@ struct Combination {
     Members members;
     for (size_t i = 0; i < names.size(); ++i) {
       if (is_union || found[i].second == (is_difference() ? 1 : sources.size()))
-        members.push_back({found[i].first + 0.0, names[i]});  // -0 becomes 0
+        members.push_back({found[i].first + 0.0, names[i]});  // Adding 0 turns -0 into 0.
     }
     return members;
   }
@@ -187,13 +189,13 @@ void zadd(Call& call) {
 void add_members(Call& call, const AddOptions& options, std::span<const ScoredMember> members) {
   SortedSet set(call, 1);
   if (call.failed()) return;
-  // One for each name, however often it is given.
+  // Each name has one change, however often it is given.
   std::vector<SortedSet::Change> changes;
   Elements names;
   NameIndex index(names);
   size_t added = 0;
   size_t changed = 0;
-  std::optional<double> last;  // the score of the last member that was not passed over
+  std::optional<double> last;  // This is the score of the last member that was not skipped.
   for (const auto& [given, name] : members) {
     const size_t at = index.find(name).value_or(names.size());
     if (at == names.size()) {

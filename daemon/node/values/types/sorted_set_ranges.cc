@@ -29,14 +29,14 @@ class Bound {
   }
 
   int64_t rank() const { return rank_; }
-  // How many members come before the range that begins here, or before the end of one that ends
-  // here.
+  // Returns how many members come before a range that begins at this bound, or with `is_end` before
+  // the end of a range that ends at it.
   size_t place_in(SortedSet& set, bool is_end) const {
     const bool takes_equal = is_end != is_open_;
     if (by_ == RangeBy::kScore)
       return takes_equal ? set.count_up_to(score_) : set.count_before({score_, {}});
     if (word_ == "-" || word_ == "+") return word_ == "-" ? 0 : set.size();
-    // No name lies between a name and the same with a zero behind it.
+    // No name lies between a name and the same name with a zero byte appended.
     std::string name(word_.substr(word_.empty() ? 0 : 1));
     if (takes_equal) name.push_back('\0');
     return set.count_before_name(name);
@@ -50,8 +50,8 @@ class Bound {
   double score_ = 0;
 };
 
-// Of the key in a word, by the two words behind it. A reversed range names its highest end first,
-// and counts ranks from there.
+// The members of the key in word `key` that the next two words select. A reversed range names its
+// highest end first, and counts ranks from there.
 struct Selection {
   Selection(Call& call, size_t key, RangeBy by, bool is_reversed = false)
       : first(call, key + 1, by), second(call, key + 2, by), set(call, key) {
@@ -130,7 +130,8 @@ void zrange(Call& call) {
   const RangeOptions options = RangeOptions::of(call, key + 3, stores);
   Selection selection(call, key, options.by, options.is_reversed);
   const Range range = selection.range;
-  // Negative numbers become too large: such an offset leaves nothing, and such a count all.
+  // Negative numbers wrap around to huge ones, so a negative offset selects nothing, and a negative
+  // count everything.
   const size_t skipped = std::min(static_cast<size_t>(options.offset), range.size());
   const size_t count = std::min(static_cast<size_t>(options.count), range.size() - skipped);
   const size_t begin = options.is_reversed ? range.end - skipped - count : range.begin + skipped;

@@ -25,7 +25,7 @@ StoredCollection::StoredCollection(Call& call, size_t word, ValueType type)
 void StoredCollection::expect_reply(Range range, bool are_whole) {
   constexpr uint64_t kFrameBytesMin = 6;
   if (!map_ || range.size() == 0) return;
-  // More than fit in any reply, and so few that nothing overflows.
+  // The count is capped at a number that fits no reply, but is small enough that nothing overflows.
   const uint64_t count = std::min<uint64_t>(range.size(), kListingBytesMax);
   const uint64_t content =
       tree::content_bytes(type_, map_->size(), map_->key_bytes(), map_->value_bytes());

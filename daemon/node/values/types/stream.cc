@@ -69,7 +69,7 @@ Stream::Counter Stream::count_by_name(const std::string& prefix, size_t names) {
     };
   }
   using Count = std::pair<std::string_view, size_t>;
-  std::vector<Count> counts;  // by the length of the name, and then by its bytes
+  std::vector<Count> counts;  // The counts are sorted by the name's length, and then by its bytes.
   visit_entries(ranks, [&](const Entry& element) {
     const std::string_view name = stream_keys::name_in(element.key, prefix.size());
     if (counts.empty() || counts.back().first != name) counts.emplace_back(name, 0);
@@ -81,7 +81,7 @@ Stream::Counter Stream::count_by_name(const std::string& prefix, size_t names) {
   };
 }
 
-// Likewise where few other keys lie between them.
+// Where few other keys lie between the ids, one pass is cheaper than a descent for each.
 std::vector<std::optional<std::string_view>> Stream::values_at(
     std::span<const StreamId> ids, const std::function<std::string(StreamId)>& key_of) {
   constexpr size_t kIdsMin = 16;
@@ -153,7 +153,7 @@ void Stream::store() {
 
 void Stream::expect_entries(size_t count) {
   constexpr uint64_t kShownBytesMin = 24;
-  constexpr uint64_t kFrameBytes = 48;  // with an id of today, and one field
+  constexpr uint64_t kFrameBytes = 48;  // This allows for a present-day id and one field.
   const uint64_t bytes_each = map_->value_bytes() / std::max<size_t>(size(), 1);
   call_.expect_listing(count * kShownBytesMin, count * (bytes_each + kFrameBytes));
 }
@@ -251,13 +251,14 @@ void Stream::destroy_group(std::string_view name) {
               ranks_under(stream_keys::owned(name))};
 }
 
-// Whether XDEL may have removed this entry or a later one.
+// Returns true if XDEL may have removed this entry or a later one.
 bool Stream::has_gaps_from(StreamId id) {
   const StreamId deleted = head.max_deleted_id;
   return head.length > 0 && deleted != StreamId() && id <= deleted;
 }
 
-// Of entries_added. Known only at the two ends of the stream.
+// Returns how many entries were ever added up to this id. That is known only at the two ends of the
+// stream.
 int64_t Stream::entries_up_to(StreamId id) {
   const auto added = static_cast<int64_t>(head.entries_added);
   if (added == 0 || id == head.last_id || (head.length == 0 && id < head.last_id)) return added;
@@ -360,7 +361,8 @@ std::optional<PendingEntry> Stream::find_pending(std::string_view group, StreamI
 }
 
 void Stream::set_pending(std::string_view group, StreamId id, const PendingEntry& pending) {
-  // Both now: the name may be a view into what is replaced.
+  // Both strings are made first, since the consumer's name may be a view into the entry that is
+  // replaced.
   std::string value = pending.encode();
   std::string owned = stream_keys::with_id(stream_keys::owned(group, pending.consumer), id);
   erase_pending(group, id);
@@ -387,7 +389,7 @@ void Stream::deliver(std::string_view group, std::string_view consumer,
                             2 * (sizeof(StreamId) + storage::tree::OrderedMap::kFrameBytes);
   if (!may_change(bytes_each * delivered.size()) || !call_.spend(kWorkPerChange * delivered.size()))
     return;
-  // After XGROUP SETID, some may be pending already.
+  // After XGROUP SETID, some of the entries may be pending already.
   const IdRange ids{delivered.front().id, delivered.back().id};
   visit_entries(pending_ranks({group}, ids), [&](const Entry& element) {
     const StreamId id = stream_keys::id_in(element.key);

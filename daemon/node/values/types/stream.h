@@ -1,6 +1,6 @@
-// Stream: a stream with its consumer groups (storage/types/stream.h). Look-ups of one thing see the
-// changes so far; ranges and counts see the stream as it was. Nothing is stored before store().
-// Pure.
+// Stream: a stream with its consumer groups (storage/types/stream.h). A lookup of a single item
+// sees the changes so far, whereas ranges and counts see the stream as it was. Nothing is stored
+// before store(). Pure.
 #pragma once
 
 #include <cstdint>
@@ -24,10 +24,10 @@ using storage::StreamId;
 
 struct StreamEntry {
   StreamId id;
-  std::string_view fields;  // a flat list
+  std::string_view fields;  // The fields and values are encoded as a flat list.
 };
 
-// From `first` up to and with `last`.
+// The range includes both `first` and `last`.
 struct IdRange {
   StreamId first{};
   StreamId last = StreamId::highest();
@@ -35,33 +35,35 @@ struct IdRange {
 
 class Stream : private StoredCollection {
  public:
-  // Of a group or a consumer; each pending entry repeats them.
+  // The name of a group or a consumer is limited, since each pending entry repeats both.
   static constexpr size_t kNameBytesMax = 1024;
 
-  // That of an absent key is empty, and comes to be when it is stored.
+  // The stream of an absent key is empty, and is created when it is stored.
   Stream(Call& call, size_t word);
 
   bool exists() const { return !bytes_.empty(); }
   storage::StreamHead head;
-  // Ends the object's use, and all views. Does nothing if an existing stream has not changed.
+  // Stores the changes, unless an existing stream has none. The object and all views must not be
+  // used afterwards.
   void store();
-  // Before so many entries are read for the reply: Call::expect_listing().
+  // Called before so many entries are read for the reply (Call::expect_listing()).
   void expect_entries(size_t count);
-  // Blocked readers may find so many entries.
+  // Notes that blocked readers may find so many entries.
   void offer(uint64_t entries) { call_.key(word_).new_entries += entries; }
 
   // ---- Entries
 
-  // Their places, counted from the oldest.
+  // Returns the places of the entries in this range, counted from the oldest entry.
   Range places_of(IdRange ids);
   Range places_behind(StreamId id);
   std::vector<StreamEntry> entries_in(Range places);
   std::optional<StreamEntry> find_entry(StreamId id);
-  // Of the entries with these ids, which ascend. Nullopt for one that is not there.
+  // Returns the fields of the entries with these ids, with nullopt for a missing entry. REQUIRES:
+  // the ids ascend.
   std::vector<std::optional<std::string_view>> fields_of(std::span<const StreamId> ids);
-  // 0-0 if it has none.
+  // Returns 0-0 if the stream has no entries.
   StreamId first_id();
-  // They keep the head up to date. REQUIRES of append(): the id is above all others.
+  // These three functions keep the head up to date. append() REQUIRES an id above all others.
   void append(StreamId id, const Elements& fields);
   bool erase_entry(StreamId id);
   void drop_oldest(size_t count);
@@ -73,44 +75,44 @@ class Stream : private StoredCollection {
   std::vector<std::pair<std::string_view, StreamGroup>> groups();
   void set_group(std::string_view name, const StreamGroup& group);
   void destroy_group(std::string_view name);
-  // Notes that the group has got this entry, the next behind its last.
+  // Notes that the group has got this entry, which is the next one after its last.
   void advance(StreamGroup& group, StreamId id);
-  // How many entries the group has yet to get; nullopt if deletions hide that.
+  // Returns how many entries the group has yet to get, or nullopt if deletions make that unknown.
   std::optional<int64_t> lag_of(const StreamGroup& group);
 
   // ---- Consumers
 
-  // With the time at which each was last seen.
+  // Returns the group's consumers, with the time at which each was last seen.
   std::vector<std::pair<std::string_view, uint64_t>> consumers(std::string_view group);
-  // Whether it is new.
+  // Returns true if the consumer is new.
   bool add_consumer(std::string_view group, std::string_view name);
   bool has_consumer(std::string_view group, std::string_view name);
-  // Creates it if need be.
+  // Notes that the consumer was seen now, and creates it if necessary.
   void touch_consumer(std::string_view group, std::string_view name);
   void set_consumer(std::string_view group, std::string_view name, uint64_t seen_ms);
-  // Returns how many entries were pending for it.
+  // Returns how many entries were pending for the consumer.
   size_t erase_consumer(std::string_view group, std::string_view name);
 
   // ---- Pending entries
 
-  // Those of a group, or of one of its consumers.
+  // Selects the pending entries of a group, or of one of its consumers.
   struct Holder {
     std::string_view group;
     std::optional<std::string_view> consumer{};
   };
-  // Ranks that mean something only to pending_in().
+  // Returns ranks that are meaningful only to pending_in().
   Range pending_ranks(const Holder& holder, IdRange ids = {});
   std::vector<std::pair<StreamId, PendingEntry>> pending_in(const Holder& holder, Range ranks);
   std::optional<PendingEntry> find_pending(std::string_view group, StreamId id);
   void set_pending(std::string_view group, StreamId id, const PendingEntry& pending);
   bool erase_pending(std::string_view group, StreamId id);
 
-  // ---- Any number of pending entries. No look-up sees these changes, nor of erase_consumer().
+  // ---- Bulk changes of pending entries. No lookup sees these, or those of erase_consumer().
 
-  // REQUIRES: there are some, and their ids ascend.
+  // REQUIRES: `delivered` is not empty, and its ids ascend.
   void deliver(std::string_view group, std::string_view consumer,
                std::span<const StreamEntry> delivered);
-  // To the consumer that has it.
+  // Delivers a pending entry again to the consumer that has it.
   void deliver_again(std::string_view group, StreamId id, const PendingEntry& pending);
 
   // ---- Counts for a listing of so many names
@@ -128,33 +130,34 @@ class Stream : private StoredCollection {
 
   std::optional<std::string_view> get(const std::string& key);
   void set(std::string key, std::optional<std::string> value);
-  // The same without a look: the caller knows what the key held at first.
+  // Like set(), but without a lookup: the caller knows the key's original value.
   void note(std::string key, std::optional<std::string_view> before,
             std::optional<std::string> value);
   Range ranks_between(std::string_view begin, std::string_view end);
   Range ranks_under(const std::string& prefix);
   Counter count_by_name(const std::string& prefix, size_t names);
-  // The ids ascend, and so do their keys.
+  // REQUIRES: the ids ascend, and so do their keys.
   std::vector<std::optional<std::string_view>> values_at(
       std::span<const StreamId> ids, const std::function<std::string(StreamId)>& key_of);
   void check_name(std::string_view name);
-  // Leaves a map without the dropped ranges.
+  // Removes the dropped ranges from the map.
   void remove_dropped();
   bool has_gaps_from(StreamId id);
   int64_t entries_up_to(StreamId id);
 
   std::map<std::string, Change> changes_;
   size_t changed_bytes_ = 0;
-  std::vector<Range> dropped_;  // ranks in ascending order, with none of changes_
+  std::vector<Range> dropped_;  // These ranges of ranks ascend, and contain no key of `changes_`.
   std::optional<StreamId> first_id_;
 };
 
-// The first so many of the range; 0: all.
+// Returns the first so many places of the range, or all of them if `count` is 0.
 inline Range first_of(Range range, uint64_t count) {
   return count == 0 || count >= range.size() ? range : Range{range.begin, range.begin + count};
 }
 
-// Before a listing of groups, consumers or pending entries, each of at least so many bytes.
+// Called before a listing of groups, consumers or pending entries, each of which takes at least so
+// many bytes.
 inline void expect_rows(Call& call, size_t rows, uint64_t row_bytes_min) {
   constexpr uint64_t kNameBytes = 24;
   call.expect_listing(rows * row_bytes_min, rows * (row_bytes_min + kNameBytes));

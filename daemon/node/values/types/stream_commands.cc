@@ -12,15 +12,15 @@ namespace {
 
 // The words of XADD before its id, and those of XTRIM.
 struct TrimOptions {
-  // With ~, entries go so many at a time, as those of a node do in Redis.
+  // With ~, entries are trimmed so many at a time, as those of a node are in Redis.
   static constexpr uint64_t kRoughStep = 100;
 
   std::optional<uint64_t> length_max{};
   std::optional<StreamId> id_min{};
   bool is_rough = false;
-  std::optional<uint64_t> limit{};  // 0: none
+  std::optional<uint64_t> limit{};  // 0 sets no limit.
   bool may_create = true;
-  size_t end = 2;  // the word behind them
+  size_t end = 2;  // This is the first word behind the options.
 
   static TrimOptions of(Call& call, bool is_add) {
     TrimOptions options;
@@ -49,7 +49,7 @@ struct TrimOptions {
       call.fail("ERR syntax error, LIMIT cannot be used without the special ~ option");
   }
 
-  // How many of the oldest entries go, of the stream with one that is being `added`.
+  // Returns how many of the oldest entries must go, counting the entry that is being `added`.
   uint64_t surplus(Stream& stream, std::optional<StreamId> added) const {
     const uint64_t length = stream.head.length + (added ? 1 : 0);
     uint64_t count = length - std::min(length, length_max.value_or(length));
@@ -98,7 +98,7 @@ struct WantedId {
     return {id->ms, is_open ? std::nullopt : std::optional(id->sequence)};
   }
 
-  // REQUIRES: `last` is not the highest.
+  // Returns the id for the entry after `last`. REQUIRES: `last` is not the highest id.
   StreamId behind(Call& call, StreamId last) const {
     if (!ms) return std::max(StreamId{call.now_ms(), 0}, *last.next());
     return {*ms, sequence.value_or(*ms == last.ms ? last.sequence + 1 : 0)};

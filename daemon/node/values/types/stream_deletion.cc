@@ -52,7 +52,7 @@ DeletionOptions deletion_options(Call& call, size_t i) {
 
 class EntryDeleter {
  public:
-  // The options begin at that word.
+  // The command's options begin at the word `first_option`.
   EntryDeleter(Call& call, size_t first_option)
       : call_(call), stream_(call, 1), options_(deletion_options(call, first_option)) {
     if (options_.mode != DeletionOptions::Mode::kKeepReferences) groups_ = stream_.groups();
@@ -105,7 +105,7 @@ class EntryDeleter {
     return stream_.erase_entry(id) ? kDeleted : kNotFound;
   }
 
-  // Whether a group has the entry pending, or has yet to get it.
+  // Returns true if a group has the entry pending, or has yet to get it.
   bool is_needed(StreamId id) {
     const bool exists = stream_.find_entry(id).has_value();
     for (const auto& [name, group] : groups_) {

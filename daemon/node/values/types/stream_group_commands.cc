@@ -11,7 +11,7 @@
 namespace torc::node::commands {
 namespace {
 
-// The group in word 2 of the stream in word 1. Fails if there is none.
+// Returns the group in word 2 of the stream in word 1. Fails the call if there is none.
 StreamGroup required_group(Call& call, Stream& stream) {
   const std::optional<StreamGroup> group = stream.find_group(call[2]);
   if (!group) {
@@ -49,7 +49,7 @@ struct GroupOptions {
   }
 };
 
-// CREATE and SETID.
+// Runs XGROUP CREATE and XGROUP SETID.
 void position_group(Call& call, Stream& stream, const GroupOptions& options, bool exists) {
   const bool creates = call.is(1, "CREATE");
   if (call.size() > (creates ? 8 : 7)) return fail_subcommand(call);
@@ -107,7 +107,7 @@ void list_pending(Call& call) {
   required_group(call, stream);
 
   std::vector<std::pair<StreamId, PendingEntry>> found;
-  // In growing parts, since IDLE may pass over any number.
+  // The entries are read in growing parts, since IDLE may skip any number of them.
   Range rest = stream.pending_ranks(holder, ids);
   for (size_t wanted = std::min(count, rest.size());
        rest.size() > 0 && found.size() < count && !call.is_void(); wanted *= 8) {
@@ -130,14 +130,14 @@ void list_pending(Call& call) {
 
 // ---- XCLAIM and XAUTOCLAIM
 
-// Gives pending entries of the group in word 2 to the consumer in word 3.
+// Claim gives pending entries of the group in word 2 to the consumer in word 3.
 struct Claim {
   enum class Result { kClaimed, kDeleted, kPassed };
 
   Call& call;
   int64_t idle_ms_min = 0;
   uint64_t delivered_ms = call.now_ms();
-  int64_t deliveries = -1;  // negative: they are counted on
+  int64_t deliveries = -1;  // If this is negative, each entry's own count goes on.
   bool is_forced = false;
   bool shows_ids = false;
   std::vector<StreamEntry> claimed{};
@@ -163,7 +163,7 @@ struct Claim {
   }
 };
 
-// Those of XCLAIM, from word `i` on.
+// Reads the options of XCLAIM from word `i` on.
 void read_claim_options(Call& call, size_t i, Claim& claim, StreamGroup& group) {
   const auto number_of = [&](const std::string& option) {
     return call.integer(++i, ("ERR Invalid " + option + " option argument for XCLAIM").c_str());
@@ -187,7 +187,8 @@ void read_claim_options(Call& call, size_t i, Claim& claim, StreamGroup& group) 
       call.fail("ERR Unrecognized XCLAIM option " + quoted_name(call[i]));
     }
   }
-  claim.delivered_ms = std::min(claim.delivered_ms, now_ms);  // also a time before 1970
+  // A time in the future becomes now, and so does one before 1970, which has wrapped around.
+  claim.delivered_ms = std::min(claim.delivered_ms, now_ms);
   group.last_id = std::max(group.last_id, last_id);
 }
 
@@ -210,7 +211,7 @@ void xgroup(Call& call) {
     call.show_count(exists ? 1 : 0);
     if (!exists) return;
     stream.destroy_group(call[3]);
-    stream.offer(1);  // its blocked readers get an error
+    stream.offer(1);  // The group's blocked readers wake up and get an error.
   } else if (call.is(1, "CREATECONSUMER")) {
     notifies = stream.add_consumer(call[3], call[4]);
     call.show_count(notifies ? 1 : 0);
@@ -251,8 +252,8 @@ void xclaim(Call& call) {
   read_claim_options(call, end, claim, group);
   stream.set_group(call[2], group);
   if (stream.add_consumer(call[2], call[3])) call.notify(1, "xgroup-createconsumer");
-  // No entry has this id, so a Redis ignores the command. Copies of a stream set with it when a
-  // consumer was last seen, for which Redis has no command.
+  // No entry has the id 0-0, so Redis ignores such a command. A copy of a stream uses it to set
+  // when a consumer was last seen, for which Redis has no command.
   if (end == kFirstId + 1 && call[kFirstId] == "0-0")
     stream.set_consumer(call[2], call[3], claim.delivered_ms);
   for (size_t i = kFirstId; i < end && !call.failed(); ++i) claim.take(stream, id_at(call, i));

@@ -1,4 +1,4 @@
-// XINFO.
+// The command XINFO, which describes a stream, its groups or their consumers.
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -75,11 +75,11 @@ class StreamInfo {
     }
   }
 
-  // The first seven fields.
+  // Writes the first seven fields of the reply.
   void show_head() {
     const storage::StreamHead& head = stream_.head;
     number("length", head.length);
-    number("radix-tree-keys", 0);  // clients expect them
+    number("radix-tree-keys", 0);  // Clients expect these two fields.
     number("radix-tree-nodes", 0);
     text("last-generated-id", head.last_id.text());
     text("max-deleted-entry-id", head.max_deleted_id.text());
@@ -102,7 +102,7 @@ class StreamInfo {
     show_entry_at("last-entry", stream_.head.length - 1);
   }
 
-  // Two fields.
+  // Writes the two fields about pending entries.
   void show_pending(const Stream::Holder& holder, size_t count) {
     const Range all = count > 0 ? stream_.pending_ranks(holder) : Range();
     number("pel-count", all.size());
@@ -152,7 +152,7 @@ class StreamInfo {
   Call& call_;
   ReplyWriter& reply_;
   Stream stream_;
-  uint64_t count_ = 10;  // of each list of FULL; 0: all
+  uint64_t count_ = 10;  // Each list of FULL has at most so many items, or all if this is 0.
 };
 
 }  // namespace

@@ -20,7 +20,7 @@ class StreamRead {
     for (size_t key = keys.begin; key < keys.end && !call_.failed(); ++key)
       ids_.push_back(id_for(key));
     if (call_.failed()) return;
-    // A later stream may fail when an earlier one is stored.
+    // The keys are saved for an undo, since a later stream may fail after an earlier one is stored.
     std::vector<std::pair<Key*, Key>> before;
     for (size_t key = keys.begin; key < keys.end && !call_.failed(); ++key) {
       if (options_.group != 0 && key + 1 < keys.end && call_.spend(work_to_copy(key)))
@@ -40,7 +40,8 @@ class StreamRead {
     return call_.value(key, ValueType::kStream).size() / kBytesPerWork;
   }
 
-  // Behind which it reads. For a group the highest id stands for what is new to it.
+  // Returns the id after which the key is read. For a group, the highest id stands for the entries
+  // that are new to it.
   StreamId id_for(size_t key) {
     Stream stream(call_, key);
     const bool is_of_group = options_.group != 0;
@@ -94,7 +95,7 @@ class StreamRead {
 
   void deliver_new(size_t key, Stream& stream) {
     std::optional<StreamGroup> state = stream.find_group(group());
-    if (!state) return;  // a page is lacking
+    if (!state) return;  // A page is lacking.
     const Range unread = stream.places_behind(state->last_id);
     const std::vector<StreamEntry> entries = show_first(key, stream, unread);
     if (entries.empty()) {
@@ -105,7 +106,8 @@ class StreamRead {
     for (const StreamEntry& entry : entries) stream.advance(*state, entry.id);
     if (!options_.acknowledges) stream.deliver(group(), consumer(), entries);
     stream.set_group(group(), *state);
-    stream.offer((unread.size() - 1) / entries.size());  // for so many more reads like this
+    // The remaining entries are enough for so many more reads like this one.
+    stream.offer((unread.size() - 1) / entries.size());
     stream.store();
   }
 
@@ -143,7 +145,7 @@ class StreamRead {
     call_.prepend(header);
   }
 
-  // So that $ and + mean the same when a blocked command is tried again.
+  // Pins the ids, so that $ and + mean the same when a blocked command is tried again.
   void keep_ids() {
     CollectionWriter words;
     for (size_t i = 0; i < options_.keys.end; ++i) words.add(call_[i]);
@@ -154,7 +156,7 @@ class StreamRead {
   Call& call_;
   const StreamReadOptions options_;
   std::vector<StreamId> ids_;
-  size_t streams_ = 0;  // in the reply
+  size_t streams_ = 0;  // The reply has so many streams.
 };
 
 }  // namespace

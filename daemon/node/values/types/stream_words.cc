@@ -8,7 +8,7 @@
 namespace torc::node::commands {
 namespace {
 
-// As Redis, it takes blanks, a plus sign and zeros before the number.
+// Like Redis, this accepts blanks, a plus sign and zeros before the number.
 std::optional<uint64_t> parse_id_part(std::string_view text) {
   text.remove_prefix(std::min(text.find_first_not_of(" \t\n\v\f\r"), text.size()));
   if (text.starts_with('+')) text.remove_prefix(1);
@@ -119,7 +119,7 @@ std::optional<Blocking> blocking_of_read(Call& call) {
   Blocking blocking{*options.timeout_ms, options.keys.begin, options.keys.size()};
   if (options.group == 0) return blocking;
   for (size_t i = options.keys.end; i < call.size(); ++i) {
-    if (call[i] != ">") return std::nullopt;  // it reads what is pending
+    if (call[i] != ">") return std::nullopt;  // A read of pending entries never waits.
   }
   blocking.line = "group " + std::string(call[options.group]);
   return blocking;

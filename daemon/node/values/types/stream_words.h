@@ -13,31 +13,34 @@ namespace torc::node::commands {
 
 constexpr const char* kInvalidId = "ERR Invalid stream ID specified as stream command argument";
 
-// `sequence` is for an id that has none.
+// An id without a sequence number gets `sequence`.
 std::optional<StreamId> parse_stream_id(std::string_view text, uint64_t sequence = 0);
-// They fail if the word is no id. A bound may also be - or +, and with ( it leaves its id out.
+// These three functions fail the call if the word is no id. A bound may also be - or +, and a
+// leading ( excludes its id.
 StreamId id_at(Call& call, size_t i);
 StreamId lower_bound_at(Call& call, size_t i);
 StreamId upper_bound_at(Call& call, size_t i);
 
-// Of XGROUP and XINFO.
+// Fails the call for an invalid subcommand of XGROUP or XINFO.
 void fail_subcommand(Call& call);
-// Of the group in word 3, at the key in word 2.
+// Fails the call because the key in word 2 has no group with the name in word 3.
 void fail_no_group(Call& call);
 
-// The words of XREAD and XREADGROUP that are keys; as many ids follow. Empty if they are wrong.
+// Returns the words of XREAD or XREADGROUP that are keys; as many ids follow them. The range is
+// empty if the words are invalid.
 Range stream_keys_in(const Arguments& arguments);
 
 struct StreamReadOptions {
   Range keys;
-  uint64_t count = 0;  // 0: all
+  uint64_t count = 0;  // 0 sets no limit.
   std::optional<int64_t> timeout_ms{};
-  size_t group = 0;           // its word, which that of the consumer follows; 0: none
-  bool acknowledges = false;  // NOACK: nothing becomes pending
+  // This word names the group, and the next one the consumer. It is 0 without a group.
+  size_t group = 0;
+  bool acknowledges = false;  // With NOACK, no entry becomes pending.
 
   static StreamReadOptions of(Call& call);
 };
-// Looks at no key. Nullopt if it never waits.
+// Returns how the read waits, or nullopt if it never does. It looks at no key.
 std::optional<Blocking> blocking_of_read(Call& call);
 
 }  // namespace torc::node::commands

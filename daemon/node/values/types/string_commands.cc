@@ -14,18 +14,19 @@ namespace {
 
 constexpr const char* kLargeValue = "TOOBIG a value has at most 16 MiB";
 
-// Of a longer string only so much is read, which is no number either.
+// Only the beginning of a longer string is read, which is too long for a number too.
 std::string_view text_of_number(StringValue& string) {
   constexpr size_t kNumberBytesMax = 8 << 10;
   return string.view({0, std::min(string.size(), kNumberBytesMax)});
 }
 
-// The first key keeps its expiry.
+// Stores the number in the first key, which keeps its expiry.
 void store_number(Call& call, std::string text) {
   call.put(1, {std::move(text), call.key(1).state.expires_at_ms});
 }
 
-// A write that answers the value before needs the right to read, also if there is none.
+// A write that answers with the former value needs the right to read, even if there is no such
+// value.
 void answer_former(Call& call) {
   call.reveal();
   get(call);
@@ -44,13 +45,13 @@ void delete_if(Call& call, bool holds) {
   call.notify(1, "del");
 }
 
-// After its expiry is set, which may have ended it at once.
+// Called after the key's expiry is set, which may have deleted the key at once.
 void notify_set(Call& call, Key& key, const SetOptions& options) {
   call.notify(key, key.state.value ? "set" : "expired");
   if (!options.expiry.is_never()) call.notify(key, "expire");
 }
 
-// Whether its condition held.
+// Returns true if the condition was met, and the value is set.
 bool set_string(Call& call, const SetOptions& options) {
   using enum SetOptions::Condition;
   if (options.condition == kAbsent && call.exists(1)) return false;
@@ -67,7 +68,8 @@ bool set_string(Call& call, const SetOptions& options) {
   return true;
 }
 
-// These words are keys, each with its value. All are set, or none if the condition fails for one.
+// `pairs` are the words of the keys and their values. All keys are set, or none if the condition
+// fails for any.
 bool set_pairs(Call& call, Range pairs, const SetOptions& options) {
   using enum SetOptions::Condition;
   for (size_t i = pairs.begin; i < pairs.end; i += 2) {

@@ -11,7 +11,8 @@ namespace {
 
 namespace paged = storage::paged_string;
 
-// To note its change, or to write it into a new root and then into a page.
+// It takes this work to note a chunk's change, or to write the chunk into a new root and then into
+// a page.
 constexpr uint64_t kWorkPerChunk = 32;
 
 }  // namespace
@@ -113,7 +114,7 @@ size_t StringValue::Pages::length() {
 }
 
 void StringValue::Pages::visit_chunks(Range numbers, const Visitor& visitor) {
-  constexpr size_t kLookupsMax = 3;  // a range takes as many descents
+  constexpr size_t kLookupsMax = 3;  // Reading a range takes as many descents.
   size_t next = numbers.begin;
   const auto visit_entry = [&](const Entry& entry) {
     const std::optional<Extent> chunk = paged::chunk_in(entry);
@@ -135,7 +136,7 @@ void StringValue::Pages::visit_chunks(Range numbers, const Visitor& visitor) {
 
 void StringValue::Pages::write(std::span<const Extent> parts, size_t new_length) {
   const size_t old_length = length();
-  // The chunk that is being changed. Several parts may fall into it.
+  // `open` is the chunk that is being changed. Several parts may fall into it.
   std::optional<size_t> open;
   std::string_view before;
   std::string bytes;
@@ -146,7 +147,7 @@ void StringValue::Pages::write(std::span<const Extent> parts, size_t new_length)
     std::vector<Extent> stored;
     visit_chunks({first, std::max(first, std::min(numbers.end, paged::chunks_below(old_length)))},
                  [&stored](Extent chunk) { stored.push_back(chunk); });
-    if (call_.is_void()) continue;  // the other parts ask for their pages, too
+    if (call_.is_void()) continue;  // The other parts still ask for their pages.
     auto next = stored.begin();
     for (size_t at = part.offset; at < part.end();) {
       const size_t number = at / paged::kChunkBytes;

@@ -1,6 +1,6 @@
 // StringValue: the string at a key, flat or in pages (storage/types/paged_string.h). A command pays
-// for the bytes that it names. What cannot be read is empty or zeros, and makes the call void. A
-// write ends the object's use, and all views. Pure.
+// only for the bytes that it names. What cannot be read appears empty or as zeros, and makes the
+// call void. After a write, the object and all views must not be used. Pure.
 #pragma once
 
 #include <functional>
@@ -20,24 +20,29 @@ class StringValue {
  public:
   using Visitor = std::function<void(Extent)>;
 
-  // Of the key in this word; empty if there is none. Fails if it has another type.
+  // Opens the string of the key in this word, which is empty if the key is absent. Fails the call
+  // if the key has another type.
   StringValue(Call& call, size_t word);
 
   bool is_paged() const { return pages_.has_value(); }
   size_t size() { return pages_ ? pages_->length() : flat_.size(); }
   Range all() { return {0, size()}; }
 
-  // The stored bytes of a range, in order. All others are zeros, also behind the string.
+  // Visits the stored bytes of a range, in order. All other bytes are zeros, also those behind the
+  // end of the string.
   void visit(Range range, const Visitor& visitor);
-  // With the zeros.
+  // Returns the bytes of a range, including its zeros.
   std::string read(Range range);
-  // Valid until the next one. Refuses more than a flat string can have. REQUIRES: it is within.
+  // Returns a view that is valid until the next one is made. Fails the call if the range is longer
+  // than a flat string can be. REQUIRES: the range lies within the string.
   std::string_view view(Range range);
-  // The same as the only value of the reply, which may first have to wait for room.
+  // Writes the range as the only value of the reply. A large reply may first have to wait for a
+  // permit.
   void show(Range range);
 
-  // Overwrites these parts, and makes the string at least so long. A large one goes into pages,
-  // unless all of it is written. REQUIRES: they are in order, apart, and within that size.
+  // Overwrites these parts, and makes the string at least `size_min` long. A large string moves
+  // into pages, unless all of it is written. REQUIRES: the parts are in order, do not overlap, and
+  // lie within that size.
   void write(std::span<const Extent> parts, size_t size_min);
 
  private:
@@ -46,7 +51,7 @@ class StringValue {
     Pages(Call& call, size_t word) : StoredCollection(call, word, ValueType::kPagedString) {}
 
     size_t length();
-    // By the numbers of the chunks.
+    // Visits the stored chunks with these numbers.
     void visit_chunks(Range numbers, const Visitor& visitor);
     void write(std::span<const Extent> parts, size_t new_length);
 

@@ -6,14 +6,14 @@
 namespace torc::node::commands {
 namespace {
 
-// One of EX PX EXAT PXAT KEEPTTL PERSIST. As in Redis, the same one may stand there again, and the
-// last number counts; it is looked at once all options are known.
+// One of the options EX, PX, EXAT, PXAT, KEEPTTL and PERSIST. As in Redis, the same option may be
+// repeated, and its last number counts. That number is checked once all options are known.
 struct ExpiryOption {
-  std::string_view word{};  // in capitals; empty: none was given
-  size_t number = 0;        // its word; 0: it has none
+  std::string_view word{};  // This is in capitals, or empty if no option was given.
+  size_t number = 0;  // This word has the time, unless it is 0.
 
-  // Takes word `i` and moves `i` to its last part; false when it is none of these, or does not go
-  // with the one before.
+  // Takes word `i`, and moves `i` to the option's last word. Returns false if it is none of these
+  // options, or contradicts an earlier one.
   bool take(const Call& call, size_t& i) {
     static constexpr std::array<std::string_view, 6> kWords = {"EX",   "PX",      "EXAT",
                                                                "PXAT", "KEEPTTL", "PERSIST"};
@@ -32,7 +32,7 @@ struct ExpiryOption {
   }
 };
 
-// NX, XX, or IFEQ or IFNE and a value; as ExpiryOption::take().
+// Takes NX, XX, or IFEQ or IFNE with a value, in the manner of ExpiryOption::take().
 bool take_condition(const Call& call, size_t& i, SetOptions& options) {
   using enum SetOptions::Condition;
   const auto condition = call.is(i, "NX")            ? kAbsent
@@ -47,7 +47,7 @@ bool take_condition(const Call& call, size_t& i, SetOptions& options) {
   return true;
 }
 
-// From word `first` on.
+// Reads the options of SET from word `first` on.
 SetOptions set_options_from(Call& call, size_t first) {
   SetOptions options;
   ExpiryOption expiry;
@@ -101,7 +101,7 @@ SetOptions setex_options(Call& call) {
 bool ExpireOptions::allows(uint64_t before, uint64_t after) const {
   if (if_none && before != 0) return false;
   if (if_some && before == 0) return false;
-  // 0 is the latest of all.
+  // Subtracting 1 makes 0, which means never, the latest time of all.
   if (if_later && after - 1 <= before - 1) return false;
   return !if_earlier || after - 1 < before - 1;
 }
@@ -130,7 +130,7 @@ ExpireOptions expire_conditions(Call& call, size_t end) {
 
 ExpireOptions expire_options(Call& call) {
   ExpireOptions options = expire_conditions(call, call.size());
-  // A time that has passed is as good as any: the key expires at once.
+  // A time that has passed is valid: the key then expires at once.
   options.expiry = expiry_in_word(call, 2, call[0], INT64_MIN);
   return options;
 }
