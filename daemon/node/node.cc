@@ -153,7 +153,7 @@ void Node::Impl::take(pb::Envelope& message, bool tells_health, Permit permit) {
     case Message::kRangeReply:
       return ranges_.on_reply(message);
     case Message::kHandoffReply:
-      return stand_ins_.on_reply(message);
+      return handoff_sender_.on_reply(message);
     case Message::kGossip:
       if (tells_health) service_.on_gossip(message);
       repairer_.on_gossip(message);

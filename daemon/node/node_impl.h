@@ -193,7 +193,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
  private:
   bool is_member() const { return cluster_.view != nullptr; }
   size_t operations_running() const {
-    return coordinator_.running() + stand_ins_.running() + scanner_.running() + status_.running() +
+    return coordinator_.running() + handoff_sender_.running() + scanner_.running() + status_.running() +
            changes_.running() + backups_.running() + time_desk_.running() + flusher_.running() +
            broker_.running() + scripts_.running() + tags_.running() + clients_.running();
   }
@@ -285,9 +285,9 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   RangeServer range_server_{runtime_,   cluster_,    disk_, expiry_clock_,
                             ownership_, disk_guard_, *this};
   Links links_{runtime_, cluster_, health_};
-  StandIns stand_ins_{runtime_, cluster_, health_};
+  HandoffSender handoff_sender_{runtime_, cluster_, health_};
   Coordinator coordinator_{runtime_,      cluster_, time_,     health_,    disk_, clock_,
-                           expiry_clock_, links_,   redialer_, stand_ins_, *this, *this};
+                           expiry_clock_, links_,   redialer_, handoff_sender_, *this, *this};
   RangeFetcher ranges_{runtime_, cluster_, time_, expiry_clock_, links_, redialer_, *this};
   Scanner scanner_{runtime_, cluster_, ranges_};
   Broker broker_{runtime_, cluster_};
@@ -318,7 +318,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   Cleanup cleanup_{runtime_, cluster_, health_};
   Repairer repairer_{runtime_,  cluster_, time_,
                      health_,   disk_,    expiry_clock_,
-                     fence_,    replica_, {runtime_, coordinator_, ranges_, stand_ins_},
+                     fence_,    replica_, {runtime_, coordinator_, ranges_, handoff_sender_},
                      throttle_, *this};
   Reaper reaper_{runtime_, cluster_, disk_, expiry_clock_, replica_, coordinator_};
   MoveLog move_log_{runtime_, cluster_};

@@ -15,7 +15,7 @@
 #include "daemon/node/base/util/slot_table.h"
 #include "daemon/node/coordinator/command.h"
 #include "daemon/node/coordinator/page_set.h"
-#include "daemon/node/owners/stand_ins.h"
+#include "daemon/node/owners/handoff_sender.h"
 #include "daemon/node/time/clock_keeper.h"
 #include "daemon/node/time/expiry_clock.h"
 
@@ -41,7 +41,7 @@ struct CoordinatorContext {
   const ExpiryClock& expiry;
   Links& links;
   Redialer& redialer;
-  StandIns& stand_ins;
+  HandoffSender& handoff_sender;
   MissedWrites& missed;
   // Runs a command that the coordinator itself has made. `then` is called later, never from within
   // this call.

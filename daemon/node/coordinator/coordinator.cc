@@ -70,7 +70,7 @@ std::unique_ptr<Batch> make_batch(Coordinator& coordinator, std::vector<Command>
 Coordinator::Coordinator(Runtime& runtime, const ClusterState& cluster, const TimeState& time,
                          const HealthState& health, const DiskState& disk, ClockKeeper& clock,
                          const ExpiryClock& expiry, Links& links, Redialer& redialer,
-                         StandIns& stand_ins, TopologyHooks& hooks, MissedWrites& missed)
+                         HandoffSender& handoff_sender, TopologyHooks& hooks, MissedWrites& missed)
     : runtime_(runtime),
       cluster_(cluster),
       health_(health),
@@ -83,7 +83,7 @@ Coordinator::Coordinator(Runtime& runtime, const ClusterState& cluster, const Ti
                expiry,
                links,
                redialer,
-               stand_ins,
+               handoff_sender,
                missed,
                [this](Command&& command, InnerRequests::Then then) {
                  command.id = runtime_.inner.expect(std::move(then));
@@ -466,7 +466,7 @@ void Coordinator::on_reply(const pb::Envelope& message) {
     if (const auto* const open = context_.open_rows.find(head.round)) {
       open->rounds->on_answer(*open->row, from, head, record, reply);
     } else if (head.status == ReplyHead::kOk) {
-      context_.stand_ins.on_stored(head.round, from);
+      context_.handoff_sender.on_stored(head.round, from);
     }
   }
   follow_up();

@@ -59,7 +59,7 @@ bool Rounds::has_enough_owners(Row& row) {
   }
   const size_t lacking = row.quorum.lacks(row.round.reachable());
   if (lacking == 0 || (terms.level.kind == Level::kSloppy && terms.ballot == Terms::Ballot::kWeak &&
-                       context_.stand_ins.for_partition(row.round.partition()).size() >= lacking)) {
+                       context_.handoff_sender.fallbacks_for(row.round.partition()).size() >= lacking)) {
     return true;
   }
   auto error = row.round.redial(context_.redialer, row.quorum, began);

@@ -119,7 +119,7 @@ void Rounds::advance_storing(Row& row) {
   // resort.
   if (terms.level.kind == Level::kSloppy && terms.ballot == Terms::Ballot::kWeak &&
       (round.awaited() == 0 || row.is_late) && round.refused == 0 &&
-      context_.stand_ins.for_partition(round.partition()).size() >=
+      context_.handoff_sender.fallbacks_for(round.partition()).size() >=
           row.quorum.lacks(round.answered)) {
     return touch(row, News::kLacking);
   }

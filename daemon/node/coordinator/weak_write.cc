@@ -77,8 +77,8 @@ void WeakWrite::on_stored(Row& row, News news) {
 // client is answered when enough of them have it.
 void WeakWrite::hand_off(Row& row) {
   Command& command = commands.front();
-  context_.stand_ins.keep({command.id, command.deadline, take_kept_write(row),
-                           context_.stand_ins.for_partition(row.round.partition()),
+  context_.handoff_sender.keep({command.id, command.deadline, take_kept_write(row),
+                           context_.handoff_sender.fallbacks_for(row.round.partition()),
                            row.quorum.lacks(row.round.answered),
                            std::get<PutReply>(*run_.outcomes.front().reply)});
   coordinator_.on_answered(command);
@@ -91,7 +91,7 @@ void WeakWrite::finish(Row& row) {
   if (row.had_value) std::get<PutReply>(*outcome.reply).existed = true;
   if (is_causal_update()) {
     if (!row.round.majority().is_met_by(row.round.answered))
-      context_.stand_ins.await_majority(row.id, row.round, take_kept_write(row));
+      context_.handoff_sender.await_majority(row.id, row.round, take_kept_write(row));
   } else if (outcome.events && !row.had_value && !commands.front().is_blind()) {
     outcome.events->clear_events();  // The command has deleted nothing.
   }

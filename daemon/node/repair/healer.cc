@@ -60,7 +60,7 @@ Task<Reply> Healer::hand_off(Request request) {
 
 Task<Reply> Healer::relay(pb::KeptWrite write) {
   co_return co_await reply_of(runtime_, [&](InnerRequests::Then then) {
-    stand_ins_.relay(runtime_.inner.expect(std::move(then)), std::move(write));
+    handoff_sender_.relay(runtime_.inner.expect(std::move(then)), std::move(write));
   });
 }
 

@@ -43,8 +43,8 @@ class Healer {
     TaskGroup running_;
   };
 
-  Healer(Runtime& runtime, Coordinator& coordinator, RangeFetcher& ranges, StandIns& stand_ins)
-      : runtime_(runtime), coordinator_(coordinator), ranges_(ranges), stand_ins_(stand_ins) {}
+  Healer(Runtime& runtime, Coordinator& coordinator, RangeFetcher& ranges, HandoffSender& handoff_sender)
+      : runtime_(runtime), coordinator_(coordinator), ranges_(ranges), handoff_sender_(handoff_sender) {}
 
   Task<Reply> run(Command command);
   // Makes the living owners of each key equal, in a Window.
@@ -68,7 +68,7 @@ class Healer {
   Runtime& runtime_;
   Coordinator& coordinator_;
   RangeFetcher& ranges_;
-  StandIns& stand_ins_;
+  HandoffSender& handoff_sender_;
 };
 
 }  // namespace torc::node

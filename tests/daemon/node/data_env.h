@@ -301,12 +301,12 @@ class DataEnv : public Env,
                   fence,   ownership,       guard,        *this, *this};
   Redialer redialer{runtime, context.cluster};
   Links links{runtime, context.cluster, context.health};
-  StandIns stand_ins{runtime, context.cluster, context.health};
+  HandoffSender handoff_sender{runtime, context.cluster, context.health};
   Coordinator coordinator{runtime,      context.cluster, context.time, context.health,
                           context.disk, clock,           expiry,       links,
-                          redialer,     stand_ins,       *this,        *this};
+                          redialer,     handoff_sender,       *this,        *this};
   RangeFetcher ranges{runtime, context.cluster, context.time, expiry, links, redialer, *this};
-  Healer healer{runtime, coordinator, ranges, stand_ins};
+  Healer healer{runtime, coordinator, ranges, handoff_sender};
   LeftoverCollector leftovers{runtime, context.cluster, healer};
   storage::MemoryEngine engine;
   std::vector<Sent> sent;  // with what n1 tells itself, unless that is of a batch

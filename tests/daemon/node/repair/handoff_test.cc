@@ -150,7 +150,7 @@ void answer(DataEnv& env, const Asked& asked, pb::ReplicaStatus status) {
   pb::Envelope message = DataEnv::from(asked.member);
   message.mutable_handoff_reply()->set_operation(asked.write.operation());
   message.mutable_handoff_reply()->set_status(status);
-  env.stand_ins.on_reply(message);
+  env.handoff_sender.on_reply(message);
 }
 
 // n1 is the only member that could stand in for two dead owners.
@@ -169,7 +169,7 @@ TEST_CASE("handoff: a sloppy write that finds no room is answered DISKFULL") {
 
 TEST_CASE("handoff: a member that leaves asks other members until enough keep its write") {
   DataEnv env(5);
-  env.stand_ins.relay(1, write_at(5));
+  env.handoff_sender.relay(1, write_at(5));
   const auto first = take_asked(env);
   REQUIRE(first.size() == 2);  // a majority of three owners
   answer(env, first[0], pb::DISK_FULL);
@@ -192,7 +192,7 @@ TEST_CASE("handoff: a member that leaves first asks those that its streams reach
   for (int cut = 2; cut <= 5; ++cut) {
     DataEnv env(5);
     env.context.health.without_streams = {id_of(cut)};
-    env.stand_ins.relay(1, {});
+    env.handoff_sender.relay(1, {});
     CHECK(env.sent.size() == 2);
     for (const auto& one : env.sent) CHECK(one.to != peer_of(cut));
   }

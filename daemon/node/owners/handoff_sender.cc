@@ -1,4 +1,4 @@
-#include "daemon/node/owners/stand_ins.h"
+#include "daemon/node/owners/handoff_sender.h"
 
 #include <algorithm>
 #include <utility>
@@ -14,7 +14,7 @@ bool may_be_dropped(const ClusterView& view, NodeId member) {
 
 }  // namespace
 
-std::vector<NodeId> StandIns::members_of(const pb::TopologyBody& topology,
+std::vector<NodeId> HandoffSender::members_of(const pb::TopologyBody& topology,
                                          uint32_t partition) const {
   std::vector<NodeId> members;
   // A member that is out is no fallback, since purges do not wait for the writes that it keeps.
@@ -27,7 +27,7 @@ std::vector<NodeId> StandIns::members_of(const pb::TopologyBody& topology,
   return members;
 }
 
-std::vector<NodeId> StandIns::for_partition(uint32_t partition) const {
+std::vector<NodeId> HandoffSender::fallbacks_for(uint32_t partition) const {
   const ClusterView& view = *cluster_.view;
   std::vector<NodeId> members = members_of(view.topology().body(), partition);
   std::erase_if(members, [&](NodeId id) {
@@ -37,7 +37,7 @@ std::vector<NodeId> StandIns::for_partition(uint32_t partition) const {
   return members;
 }
 
-void StandIns::relay(RequestId id, pb::KeptWrite write) {
+void HandoffSender::relay(RequestId id, pb::KeptWrite write) {
   const ClusterView& view = *cluster_.view;
   // The view of a daemon that has left is out of date, so its dismissal tells the members.
   const pb::TopologyBody& newest =
@@ -51,7 +51,7 @@ void StandIns::relay(RequestId id, pb::KeptWrite write) {
         membership::majority_of(owners)});
 }
 
-void StandIns::await_majority(RoundId id, const Round& round, pb::KeptWrite write) {
+void HandoffSender::await_majority(RoundId id, const Round& round, pb::KeptWrite write) {
   const Quorum majority = round.majority();
   if (!majority.is_met_by(round.possible()) || runtime_.is_large(write.record().size()) ||
       awaited_.size() == kAwaitedMax) {
@@ -63,7 +63,7 @@ void StandIns::await_majority(RoundId id, const Round& round, pb::KeptWrite writ
                   runtime_.deadlines.set(runtime_.now.at + kMajorityWait, *this, kAwaitedBit | id)};
 }
 
-void StandIns::on_stored(RoundId id, NodeId owner) {
+void HandoffSender::on_stored(RoundId id, NodeId owner) {
   const auto at = awaited_.find(id);
   if (at == awaited_.end()) return;
   Awaited& awaited = at->second;
@@ -75,7 +75,7 @@ void StandIns::on_stored(RoundId id, NodeId owner) {
   awaited_.erase(at);
 }
 
-void StandIns::keep_once(pb::KeptWrite write) {
+void HandoffSender::keep_once(pb::KeptWrite write) {
   const ClusterView& view = *cluster_.view;
   std::vector<NodeId> members = members_of(view.topology().body(), write.partition());
   if (!membership::is_dataless(*cluster_.named_in_topology(cluster_.self))) {
@@ -88,14 +88,14 @@ void StandIns::keep_once(pb::KeptWrite write) {
         1});
 }
 
-void StandIns::keep(Order order) {
+void HandoffSender::keep(Order order) {
   order.write.set_operation(++last_id_);
   Running& running = running_[last_id_] = {std::move(order)};
   running.timer = runtime_.deadlines.set(runtime_.now.at + kResendAfter, *this, last_id_);
   ask(running, running.order.needed);
 }
 
-void StandIns::ask(Running& running, size_t more) {
+void HandoffSender::ask(Running& running, size_t more) {
   const std::vector<NodeId>& members = running.order.members;
   for (size_t left = members.size(); more > 0 && left > 0; --left) {
     const NodeId member = members[running.asked++ % members.size()];
@@ -107,7 +107,7 @@ void StandIns::ask(Running& running, size_t more) {
   }
 }
 
-void StandIns::on_reply(const pb::Envelope& message) {
+void HandoffSender::on_reply(const pb::Envelope& message) {
   const pb::KeptReply& reply = message.handoff_reply();
   const auto at = running_.find(reply.operation());
   const NodeId from{message.from()};
@@ -129,7 +129,7 @@ void StandIns::on_reply(const pb::Envelope& message) {
   }
 }
 
-void StandIns::on_deadline(uint64_t cookie) {
+void HandoffSender::on_deadline(uint64_t cookie) {
   if ((cookie & kAwaitedBit) != 0)
     return keep_once(std::move(awaited_.extract(cookie & ~kAwaitedBit).mapped().write));
   Running& running = running_.at(cookie);
@@ -145,7 +145,7 @@ void StandIns::on_deadline(uint64_t cookie) {
   ask(running, running.order.needed - running.holders.size());
 }
 
-void StandIns::end(uint64_t operation, Reply reply) {
+void HandoffSender::end(uint64_t operation, Reply reply) {
   const Running ended = std::move(running_.extract(operation).mapped());
   runtime_.deadlines.cancel(ended.timer);
   if (ended.order.id) runtime_.answer(*ended.order.id, std::move(reply), ended.order.deadline);

@@ -1,4 +1,4 @@
-// StandIns: the sending side of hinted handoff. It has other members, the *fallbacks*, keep a write
+// HandoffSender: the sending side of hinted handoff. It has other members, the *fallbacks*, keep a write
 // for owners that cannot take it now; repair/handoff.h is their side. The write is one at level
 // sloppy, a causal one that no majority has stored, or one that this daemon has kept and passes on
 // as it leaves. Driven by the Coordinator.
@@ -18,16 +18,16 @@
 
 namespace torc::node {
 
-class StandIns final : public Part {
+class HandoffSender final : public Part {
  public:
-  StandIns(Runtime& runtime, const ClusterState& cluster, const HealthState& health)
+  HandoffSender(Runtime& runtime, const ClusterState& cluster, const HealthState& health)
       : runtime_(runtime),
         cluster_(cluster),
         health_(health),
         last_id_(runtime.env.random() >> 9) {}
 
   // Returns the living members that do not own the partition, in the order in which they are asked.
-  std::vector<NodeId> for_partition(uint32_t partition) const;
+  std::vector<NodeId> fallbacks_for(uint32_t partition) const;
 
   struct Order {
     std::optional<RequestId> id{};  // This is empty if the client has its answer already.
