@@ -11,13 +11,13 @@
 
 namespace torc::node {
 
-// Returns true if these holders of a record would know of a pipeline that holds the key. An owner
-// that has just restarted has forgotten its holds.
-inline bool rules_out_hold(const Row& row, ReplicaSet holders) {
+// Returns true if the owners that have a record would know of a pipeline that holds the key. An
+// owner that has just restarted has forgotten its holds.
+inline bool rules_out_hold(const Row& row, ReplicaSet stored_by) {
   // If all owners have the record, those that have lost a hold refuse its store, and are a
   // majority.
-  return (holders & row.heard.restarted) == 0 || holders == row.round.all() ||
-         row.round.majority().is_met_by(holders & ~row.heard.restarted);
+  return (stored_by & row.heard.restarted) == 0 || stored_by == row.round.all() ||
+         row.round.majority().is_met_by(stored_by & ~row.heard.restarted);
 }
 
 // Returns true if the record is an intent, and an owner has a notice that it has committed. A

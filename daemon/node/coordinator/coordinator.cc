@@ -400,7 +400,7 @@ void Coordinator::on_deadline(uint64_t /*cookie*/) {
     if (batch.has_begun()) continue;
     if (batch.is_transaction() && transaction_keys_ >= kTransactionKeysMax) {
       batch.wait();
-      held_back_.push_back(&batch);
+      deferred_.push_back(&batch);
       continue;
     }
     gather(batch);
@@ -427,7 +427,7 @@ void Coordinator::on_ended(Batch& batch) {
   ended_.push_back(&batch);
   if (batch.counted_keys == 0) return;
   transaction_keys_ -= batch.counted_keys;
-  ready_.insert_range(ready_.begin(), std::exchange(held_back_, {}));
+  ready_.insert_range(ready_.begin(), std::exchange(deferred_, {}));
   start_soon();
 }
 
@@ -439,7 +439,7 @@ bool Coordinator::follow_up() {
   const bool has_run = context_.scheduler.run();
   if (ended_.empty()) return has_run;
   // A batch may have ended before it was started, and so may still be in these lists.
-  for (auto* const list : {&ready_, &held_back_})
+  for (auto* const list : {&ready_, &deferred_})
     std::erase_if(*list, std::mem_fn(&Batch::has_begun));
   for (Batch* const batch : ended_) {
     heals_ -= batch->heal() != nullptr ? 1 : 0;

@@ -112,7 +112,7 @@ class Coordinator final : public Part {
   // These batches are the first in all their queues, and have not begun.
   std::vector<Batch*> ready_;
   // These batches are ready too, but wait because transactions are reading too many keys.
-  std::vector<Batch*> held_back_;
+  std::vector<Batch*> deferred_;
   std::vector<Batch*> ended_;
   size_t commands_ = 0;
   size_t heals_ = 0;

@@ -22,7 +22,7 @@ bool Copies::add(uint32_t owner, std::string_view record, size_t bytes) {
     if (!storage::RecordView::parse(record)) return false;
     same->record = record;
   }
-  same->sources = same->holders |= 1u << owner;
+  same->sources = same->stored_by |= 1u << owner;
   return true;
 }
 
@@ -30,7 +30,7 @@ ReplicaSet Copies::absent() const {
   ReplicaSet owners = 0;
   for (const Copy& copy : copies_) {
     if (copy.bytes == 0 || (!storage::is_bare_value(copy.record) && copy.view().is_only_log()))
-      owners |= copy.holders;
+      owners |= copy.stored_by;
   }
   return owners;
 }
@@ -40,7 +40,7 @@ Copy* Copies::locked_under_weak(const Quorum& majority) {
   ReplicaSet weak = 0;
   for (Copy& copy : copies_) {
     if (copy.view().log == kWeakLog) {
-      weak |= copy.holders;
+      weak |= copy.stored_by;
     } else if (found == nullptr || storage::precedes(found->view(), copy.view())) {
       found = &copy;
     }
@@ -49,9 +49,9 @@ Copy* Copies::locked_under_weak(const Quorum& majority) {
   return is_locked && !majority.is_met_by(weak) ? found : nullptr;
 }
 
-Copy* Copies::held_by(const Quorum& quorum) {
+Copy* Copies::stored_by_quorum(const Quorum& quorum) {
   const auto held = std::ranges::find_if(
-      copies_, [&](const Copy& copy) { return quorum.is_met_by(copy.holders); });
+      copies_, [&](const Copy& copy) { return quorum.is_met_by(copy.stored_by); });
   return held != copies_.end() ? &*held : nullptr;
 }
 
@@ -61,7 +61,7 @@ Copy& Copies::newest(ReplicaSet owners, bool prefers_bytes) {
   storage::RecordView joined;
   std::string siblings;
   for (Copy& copy : copies_) {
-    if ((copy.holders & owners) == 0) continue;
+    if ((copy.stored_by & owners) == 0) continue;
     const storage::RecordView record = copy.view();
     if (!prefers_bytes && record.is_shed && record.version >= joined.version) return copy;
     if (winner == nullptr || storage::precedes(winner->view(), record)) winner = &copy;
@@ -71,7 +71,7 @@ Copy& Copies::newest(ReplicaSet owners, bool prefers_bytes) {
   for (Copy& copy : copies_) {
     if (copy.view() == joined) return copy;
   }
-  joined_ = std::make_unique<Copy>(Copy{storage::encode(joined), 0, 0, winner->holders});
+  joined_ = std::make_unique<Copy>(Copy{storage::encode(joined), 0, 0, winner->stored_by});
   joined_->bytes = joined_->record.size() + winner->bytes - winner->record.size();
   return *joined_;
 }

@@ -18,7 +18,7 @@ namespace torc::node {
 struct Copy {
   std::string record{};  // This may be only the record's head. It is empty if the key is absent.
   size_t bytes = 0;      // This is the size of the whole record.
-  ReplicaSet holders = 0;
+  ReplicaSet stored_by = 0;
   ReplicaSet sources = 0;  // The value can be fetched from these owners.
 
   bool is_whole() const { return record.size() == bytes; }
@@ -44,7 +44,7 @@ class Copies {
 
   // Returns the copy that a quorum of the owners has, or null if there is none. The result of this
   // function and of newest() is valid until the next call.
-  Copy* held_by(const Quorum& quorum);
+  Copy* stored_by_quorum(const Quorum& quorum);
   // Returns the join of the copies that any of `owners` has. REQUIRES: there is such a copy.
   Copy& newest(ReplicaSet owners, bool prefers_bytes = true);
 

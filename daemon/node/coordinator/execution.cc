@@ -348,9 +348,9 @@ Task<> Execution::copy(PageSet::TreeCopy tree) {
   end_ = End::kFailed;
 }
 
-Task<> Execution::fetch(Pages& pages, size_t held_bytes, size_t likely_bytes, bool caches) {
+Task<> Execution::fetch(Pages& pages, size_t earlier_bytes, size_t likely_bytes, bool caches) {
   if (pages.empty()) co_return;
-  co_await reserve(other_bytes() + held_bytes + likely_bytes);
+  co_await reserve(other_bytes() + earlier_bytes + likely_bytes);
   for (PageSet::Page& page : pages) {
     page.bytes = context_.page_cache->find(page.id);
     note_progress(page.bytes != nullptr ? page.bytes->size() : 0);
@@ -361,7 +361,7 @@ Task<> Execution::fetch(Pages& pages, size_t held_bytes, size_t likely_bytes, bo
   // The nearest owner is likely to have a page, and some owner of any majority is sure to.
   for (const Level level : {Level{Level::kOne}, Level{}}) {
     while (lacks()) {
-      const size_t needed_bytes = co_await read(pages, held_bytes, level, caches);
+      const size_t needed_bytes = co_await read(pages, earlier_bytes, level, caches);
       if (needed_bytes == 0 || end_ != End::kDone) break;
       co_await reserve(needed_bytes);
     }
@@ -371,11 +371,11 @@ Task<> Execution::fetch(Pages& pages, size_t held_bytes, size_t likely_bytes, bo
 
 // An owner first sends only the head of a large page, so the page's size is known before it is
 // fetched.
-Task<size_t> Execution::read(Pages& pages, size_t held_bytes, Level level, bool caches) {
+Task<size_t> Execution::read(Pages& pages, size_t earlier_bytes, Level level, bool caches) {
   Rounds rounds(context_);
   rounds.terms = {.level = level, .needs_majority = false};
   add_rows(rounds, pages);
-  size_t page_bytes = held_bytes;
+  size_t page_bytes = earlier_bytes;
   for (const PageSet::Page& page : pages) page_bytes += page.bytes ? page.bytes->size() : 0;
   std::vector<size_t> counted_bytes(pages.size());
   size_t needed_bytes = 0;

@@ -73,11 +73,11 @@ class Execution {
   Task<> fetch_wanted(PageSet& set);
   Task<> copy(PageSet::TreeCopy tree);
   // Fills in the bytes of the pages, which are expected to total `likely_bytes`. The run already
-  // has `held_bytes` of other pages.
-  Task<> fetch(Pages& pages, size_t held_bytes, size_t likely_bytes, bool caches);
+  // has `earlier_bytes` of other pages.
+  Task<> fetch(Pages& pages, size_t earlier_bytes, size_t likely_bytes, bool caches);
   // Reads the missing pages from the owners. Returns 0, or else the total bytes for which the run
   // needs a permit before it can fetch the large pages that were left out.
-  Task<size_t> read(Pages& pages, size_t held_bytes, Level level, bool caches);
+  Task<size_t> read(Pages& pages, size_t earlier_bytes, Level level, bool caches);
   Task<> store(Pages pages, bool caches, bool may_use_reserve);
   void add_rows(Rounds& rounds, const Pages& pages) const;
   void note_progress(size_t bytes);

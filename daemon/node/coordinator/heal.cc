@@ -42,13 +42,13 @@ News Heal::spread_newest(Row& row) {
   Copy& newest = row.copies.newest(row.round.all());
   // Only a write under a ballot may shorten the log of a causal key.
   if (can_trim(newest.view(), closed_by_all(row))) return News::kBusy;
-  if ((row.round.answered & ~newest.holders) == 0) {
+  if ((row.round.answered & ~newest.stored_by) == 0) {
     finish(row);
     return News::kNone;
   }
   // A minority's record may be that of a failed write, and a round that has not seen it may be
   // under way.
-  if (!row.quorum.is_met_by(newest.holders) && runtime_.keeps(Rule::kRepairFromMajority) &&
+  if (!row.quorum.is_met_by(newest.stored_by) && runtime_.keeps(Rule::kRepairFromMajority) &&
       !is_page) {
     return News::kBusy;
   }
@@ -60,7 +60,7 @@ News Heal::spread_newest(Row& row) {
   // fence. At worst a purged page comes back as garbage.
   const uint64_t closed = is_page ? row.heard.closed_highest : row.heard.closed_lowest;
   rounds_.store(row, {.closed = closed, .verb = Verb::kRepair}, std::move(newest.record),
-                newest.holders | failed_);
+                newest.stored_by | failed_);
   return News::kNone;
 }
 

@@ -35,7 +35,7 @@ void Probe::look_for_intent(Row& row, const Copy& copy) {
   storage::RecordView record = copy.view();
   const bool is_locked = !record.lock.empty();
   const bool has_intent = is_locked && storage::decision_key_of(record) == decision;
-  if (has_intent && !rounds_.is_enough(row, copy.holders) && runtime_.keeps(Rule::kFenceEach)) {
+  if (has_intent && !rounds_.is_enough(row, copy.stored_by) && runtime_.keeps(Rule::kFenceEach)) {
     if (!copy.is_whole()) return rounds_.fetch(row, copy);
     record.version = {row.ballot.hlc, {}};
     key_of(row).record = storage::encode(record);

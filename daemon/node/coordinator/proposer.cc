@@ -48,12 +48,12 @@ News Proposer::judge(Row& row, bool needs_value) {
     return News::kFailed;
 
   // A notice shows that a majority has the intent. A heal needs to know who really has it.
-  const ReplicaSet holders =
-      has_notice && rounds_.terms.heal == nullptr ? row.round.answered : newest->holders;
-  if (!row.quorum.is_met_by(holders)) {
+  const ReplicaSet stored_by =
+      has_notice && rounds_.terms.heal == nullptr ? row.round.answered : newest->stored_by;
+  if (!row.quorum.is_met_by(stored_by)) {
     if (const News news = judge_minority_record(row, record); news != News::kEnough) return news;
   }
-  judge_agreement(row, record, holders);
+  judge_agreement(row, record, stored_by);
   row.granted = resolved ? nullptr : newest;
   take_base(rounds_, row, key, resolved ? *resolved : *newest);
   return News::kEnough;
@@ -94,7 +94,7 @@ bool Proposer::is_newest_current(Row& row, const Copy& newest) {
   // Since this record was read, its deletion may have reached all owners and been purged.
   if (const ReplicaSet absent = row.copies.absent() & row.round.compared();
       newest.bytes != 0 && (absent & ~row.were_absent) != 0 &&
-      !row.quorum.is_met_by(newest.holders) && keeps(Rule::kAskAfterAbsent)) {
+      !row.quorum.is_met_by(newest.stored_by) && keeps(Rule::kAskAfterAbsent)) {
     row.were_absent |= absent;
     rounds_.ask_again(row);
     return false;
@@ -138,11 +138,11 @@ News Proposer::find_earlier_outcomes(Row& row, const storage::RecordView& base) 
 // Commands that change nothing may skip the store only if no other record can still win, and that
 // includes an earlier store of their own.
 void Proposer::judge_agreement(const Row& row, const storage::RecordView& base,
-                               ReplicaSet holders) {
+                               ReplicaSet stored_by) {
   const std::vector<Attempts::SentStore>& sent = batch_.attempts.sent;
   KeyRun& key = key_of(row);
-  key.is_agreed = !key.must_store && rounds_.is_enough(row, holders);
-  const bool is_final = key.is_agreed && rules_out_hold(row, holders) &&
+  key.is_agreed = !key.must_store && rounds_.is_enough(row, stored_by);
+  const bool is_final = key.is_agreed && rules_out_hold(row, stored_by) &&
                         (row.heard.unsteady == 0 || !keeps(Rule::kReadsWait)) &&
                         (sent.empty() || base.version.hlc >= sent.back().ballot);
   key.must_store |= !is_final && keeps(Rule::kStoreUnlessAgreed);

@@ -61,7 +61,7 @@ class Proposer {
   News on_undecided(Row& row);
   News find_earlier_outcomes(Row& row, const storage::RecordView& base);
   News judge_minority_record(Row& row, const storage::RecordView& base);
-  void judge_agreement(const Row& row, const storage::RecordView& base, ReplicaSet holders);
+  void judge_agreement(const Row& row, const storage::RecordView& base, ReplicaSet stored_by);
 
   bool builds_on_records() const;
   void forget_all();

@@ -35,7 +35,7 @@ News QuorumRead::judge(Row& row, KeyRun& key, size_t value_bytes_max) {
     return News::kBusy;
   }
   if (!candidate.is_weak && copy.bytes != 0 && !candidate.resolved) repair_stale_owners(row, copy);
-  row.is_steady = row.round.majority().is_met_by(copy.holders & ~row.heard.unsteady) ||
+  row.is_steady = row.round.majority().is_met_by(copy.stored_by & ~row.heard.unsteady) ||
                   !keeps(Rule::kSteadyReads);
   row.granted = candidate.resolved ? nullptr : &copy;
   take_base(rounds_, row, key, copy);
@@ -50,14 +50,14 @@ News QuorumRead::choose_copy(Row& row, Candidate& candidate) {
   };
   // A level above a majority is meant to see what a weak write has left with a single owner.
   const bool takes_newest = candidate.is_weak || rounds_.terms.level.kind != Level::kQuorum;
-  candidate.copy = takes_newest ? newest() : row.copies.held_by(majority);
-  ReplicaSet holders = candidate.copy != nullptr ? candidate.copy->holders : 0;
-  if (row.heard.noticed != 0 && !majority.is_met_by(holders)) {
+  candidate.copy = takes_newest ? newest() : row.copies.stored_by_quorum(majority);
+  ReplicaSet stored_by = candidate.copy != nullptr ? candidate.copy->stored_by : 0;
+  if (row.heard.noticed != 0 && !majority.is_met_by(stored_by)) {
     candidate.copy = newest();
     // An owner without a record does not count, since it may have purged a later deletion.
-    holders = is_noticed(row, candidate.copy->view()) ? round.answered & ~row.copies.absent() : 0;
+    stored_by = is_noticed(row, candidate.copy->view()) ? round.answered & ~row.copies.absent() : 0;
   }
-  if (candidate.is_weak || (majority.is_met_by(holders) && rules_out_hold(row, holders)))
+  if (candidate.is_weak || (majority.is_met_by(stored_by) && rules_out_hold(row, stored_by)))
     return News::kEnough;
   return rounds_.hears_others(row) ? News::kNone : News::kBusy;
 }
@@ -77,7 +77,7 @@ News QuorumRead::see_through_intent(Row& row, Candidate& candidate) {
   candidate.copy = &candidate.resolved.emplace(
       resolved_copy(row.key, intent, has_committed ? std::optional("") : std::nullopt));
   // The intent may have committed long after it was stored, so a new value is never steady.
-  candidate.copy->holders = changes ? 0 : intent.holders;
+  candidate.copy->stored_by = changes ? 0 : intent.stored_by;
   return News::kEnough;
 }
 
@@ -94,7 +94,7 @@ News QuorumRead::check_expiry(Row& row, const KeyRun& key, Candidate& candidate)
   if (candidate.is_weak || !keeps(Rule::kEndIsWritten)) return News::kEnough;
   // Once the expiry floors of all owners have passed the value, none holds a renewal or takes one.
   if (row.heard.floor_lowest < expires_at) return News::kBusy;
-  if (candidate.copy->holders == row.round.all()) return News::kEnough;
+  if (candidate.copy->stored_by == row.round.all()) return News::kEnough;
   return rounds_.hears_others(row) ? News::kNone : News::kBusy;
 }
 
@@ -102,7 +102,7 @@ News QuorumRead::check_expiry(Row& row, const KeyRun& key, Candidate& candidate)
 void QuorumRead::repair_stale_owners(const Row& row, const Copy& held) {
   const Round& round = row.round;
   Runtime& runtime = context_.runtime;
-  for_each_of(round.answered & ~held.holders, [&](uint32_t owner) {
+  for_each_of(round.answered & ~held.stored_by, [&](uint32_t owner) {
     ++runtime.metrics.read_repairs;
     if (!held.is_whole() || runtime.is_large(row.key.size() + held.bytes)) {
       context_.missed.missed(round.link(owner).member, row.key);

@@ -244,7 +244,7 @@ void Rounds::on_answer(Row& row, NodeId from, const ReplyHead& head, std::string
     case ReplyHead::kWaits:
       kept_waiting_until_ = now() + request_timeout(*context_.cluster.view);
       return;
-    case ReplyHead::kHeld:
+    case ReplyHead::kBusy:
       return touch(row, News::kBusy);
     case ReplyHead::kRefused: {
       // The refusal may concern only a repeated copy of the store. A rival may have come between

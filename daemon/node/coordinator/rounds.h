@@ -91,7 +91,7 @@ struct Row {
   RequestHead store{};  // Its verb is kRead until a store begins.
   std::string record{};
   ReplicaSet promised = 0;  // These owners had answered the ask.
-  ReplicaSet holders = 0;   // These owners had the record before the store.
+  ReplicaSet stored_by = 0;   // These owners had the record before the store.
   // This is set when the epoch ends during a pipeline's store. The store then goes on until these
   // owners have answered, which have granted its hold and are still owners.
   ReplicaSet last_holders = 0;
@@ -184,9 +184,9 @@ class Rounds final : public Part {
 
   // Asks the owners for the row's record, and for a promise if the terms have a ballot.
   void ask(Row& row);
-  // Sends a store, under the ballot of the row's ask if it had one. The owners in `holders` have
+  // Sends a store, under the ballot of the row's ask if it had one. The owners in `stored_by` have
   // the record already.
-  void store(Row& row, RequestHead head, std::string record = {}, ReplicaSet holders = 0);
+  void store(Row& row, RequestHead head, std::string record = {}, ReplicaSet stored_by = 0);
   // Like store(), for a record that another one will soon replace. It goes to the fastest majority,
   // and to the other owners only if that is late.
   void store_at_majority(Row& row, RequestHead head, std::string record);
@@ -259,7 +259,7 @@ class Rounds final : public Part {
 
   bool has_room() const { return open_ < kOpenMax && open_bytes_ < (32 << 20); }
   void begin(Row& row);
-  void begin_store(Row& row, RequestHead head, std::string&& record, ReplicaSet holders);
+  void begin_store(Row& row, RequestHead head, std::string&& record, ReplicaSet stored_by);
   bool has_enough_owners(Row& row);
   bool take_ballot(Row& row);
   // Begins a new round for the row, so that late replies to its previous round are ignored.

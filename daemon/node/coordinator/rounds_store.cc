@@ -7,9 +7,9 @@
 
 namespace torc::node {
 
-void Rounds::store(Row& row, RequestHead head, std::string record, ReplicaSet holders) {
+void Rounds::store(Row& row, RequestHead head, std::string record, ReplicaSet stored_by) {
   row.is_for_all = true;
-  begin_store(row, head, std::move(record), holders);
+  begin_store(row, head, std::move(record), stored_by);
 }
 
 void Rounds::store_at_majority(Row& row, RequestHead head, std::string record) {
@@ -17,12 +17,12 @@ void Rounds::store_at_majority(Row& row, RequestHead head, std::string record) {
   begin_store(row, head, std::move(record), 0);
 }
 
-void Rounds::begin_store(Row& row, RequestHead head, std::string&& record, ReplicaSet holders) {
+void Rounds::begin_store(Row& row, RequestHead head, std::string&& record, ReplicaSet stored_by) {
   assert(head.verb != Verb::kRead && carries_record(head.verb) != record.empty());
   row.store = head;
   row.record = std::move(record);
   row.promised = row.round.answered;
-  row.holders = holders;
+  row.stored_by = stored_by;
   row.last_holders = 0;
   row.fetch.awaited = 0;
   row.copies.clear();
@@ -42,7 +42,7 @@ void Rounds::begin_storing(Row& row) {
         row, std::clamp(2 * round.usual(&Link::store_limit, first), kRetrySoon / 4, kResendAfter) +
                  carrying_time(row.record.size()));
   }
-  round.asked = round.answered = row.holders;
+  round.asked = round.answered = row.stored_by;
   send_store(row, round.unasked());
   wake_after(row, kResendAfter);
   if (!row.quorum.is_met_by(round.reachable())) touch(row);

@@ -99,7 +99,7 @@ void HandoffSender::ask(Running& running, size_t more) {
   const std::vector<NodeId>& members = running.order.members;
   for (size_t left = members.size(); more > 0 && left > 0; --left) {
     const NodeId member = members[running.asked++ % members.size()];
-    if (running.holders.contains(member) || running.full.contains(member)) continue;
+    if (running.kept_by.contains(member) || running.full.contains(member)) continue;
     pb::Envelope message;
     *message.mutable_handoff() = running.order.write;
     runtime_.send_to(member, cluster_.address_of(member), Channel::kStream, message);
@@ -114,11 +114,11 @@ void HandoffSender::on_reply(const pb::Envelope& message) {
   if (at == running_.end() || !contains(at->second.order.members, from)) return;
   Running& running = at->second;
   Order& order = running.order;
-  if (reply.status() == pb::OK) running.holders.insert(from);
+  if (reply.status() == pb::OK) running.kept_by.insert(from);
   if (reply.status() == pb::DISK_FULL) running.full.insert(from);
-  if (running.holders.size() >= order.needed) {
+  if (running.kept_by.size() >= order.needed) {
     for (const NodeId member : order.members) {
-      if (!running.holders.contains(member)) continue;
+      if (!running.kept_by.contains(member)) continue;
       order.reply.kept_by += (order.reply.kept_by.empty() ? "" : " ") + cluster_.name_of(member);
     }
     end(at->first, std::move(order.reply));
@@ -142,7 +142,7 @@ void HandoffSender::on_deadline(uint64_t cookie) {
   const Duration delay = kResendAfter * (running.asked < running.order.members.size() ? 1 : 4);
   running.timer = runtime_.deadlines.set(std::min(runtime_.now.at + delay, running.order.deadline),
                                          *this, cookie);
-  ask(running, running.order.needed - running.holders.size());
+  ask(running, running.order.needed - running.kept_by.size());
 }
 
 void HandoffSender::end(uint64_t operation, Reply reply) {

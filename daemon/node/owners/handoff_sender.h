@@ -70,7 +70,7 @@ class HandoffSender final : public Part {
     Order order;
     // This counts the requests sent. After the last member, the first one is asked again.
     size_t asked = 0;
-    std::set<NodeId> holders{};
+    std::set<NodeId> kept_by{};
     std::set<NodeId> full{};
     Deadlines::Handle timer = 0;
   };

@@ -29,7 +29,7 @@ Promises::Answer Promises::ask(KeyId key, const storage::Version& ballot, bool r
   } else if (const Instant end = end_of_lock(busy);
              (gives_way && end > now) ||
              (holds && (end > now || (busy.hold && busy.stores == 0)))) {
-    return {Answer::kHeld};
+    return {Answer::kBusy};
   } else if (busy.stores > 0 || end > now) {
     return {.verdict = Answer::kWaits, .until = busy.stores > 0 ? kNever : end};
   } else {
@@ -52,7 +52,7 @@ Promises::Answer Promises::read(KeyId key, Instant now) const {
   if (busy == nullptr || !busy->hold) return {Answer::kGranted};
   if (busy->stores > 0) return {Answer::kWaits};
   const Instant end = end_of_lock(*busy);
-  return end <= now ? Answer{Answer::kHeld} : Answer{.verdict = Answer::kWaits, .until = end};
+  return end <= now ? Answer{Answer::kBusy} : Answer{.verdict = Answer::kWaits, .until = end};
 }
 
 storage::Version Promises::holder(KeyId key, Instant now) const {

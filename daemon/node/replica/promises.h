@@ -40,7 +40,7 @@ class Promises {
   }
 
   struct Answer {
-    enum Verdict : uint8_t { kGranted, kWaits, kRefused, kHeld } verdict;
+    enum Verdict : uint8_t { kGranted, kWaits, kRefused, kBusy } verdict;
     // With kGranted, this tells that a write which reads the key has asked lately. That write may
     // still have to find itself in the key's log.
     bool is_contended = false;
@@ -51,11 +51,11 @@ class Promises {
   };
   // Asks for a promise, which is a lock until `until`. A higher ballot waits for the lock, and for
   // the key's writes that are on their way to the disk, since it must read them. An ask with
-  // `holds` or `gives_way` waits for no lock, and gets kHeld instead. `reads` marks a write that
+  // `holds` or `gives_way` waits for no lock, and gets kBusy instead. `reads` marks a write that
   // may need the key's log for a retry.
   Answer ask(KeyId key, const storage::Version& ballot, bool reads, Instant now, Instant until,
              bool holds = false, bool gives_way = false);
-  // Tells whether a read may go ahead, or must wait for a hold. kHeld means that the key has a hold
+  // Tells whether a read may go ahead, or must wait for a hold. kBusy means that the key has a hold
   // whose lock has lapsed.
   Answer read(KeyId key, Instant now) const;
   // Returns true if the last renewal of the key's lock has said that its command runs long.

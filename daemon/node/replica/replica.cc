@@ -141,7 +141,7 @@ void Replica::read(const Asker& asker, const Entry& entry, Answers& answers) {
     const Promises::Answer answer = promises_.read(entry.id, runtime_.now.at);
     if (answer.verdict == Promises::Answer::kWaits)
       return wait(entry.id, asker, entry, answer.until);
-    if (answer.verdict == Promises::Answer::kHeld) return answers.add(head.round, ReplyHead::kHeld);
+    if (answer.verdict == Promises::Answer::kBusy) return answers.add(head.round, ReplyHead::kBusy);
   }
   reader_.add(asker, {head, entry.id}, partition, entry.key);
 }
@@ -169,7 +169,7 @@ void Replica::ask(const Asker& asker, const Entry& entry, uint32_t partition, An
     if (promises_.is_locked_for_long(key)) answers.add(head.round, ReplyHead::kWaits);
     return wait(key, asker, entry, answer.until);
   }
-  if (answer.verdict == Promises::Answer::kHeld) return answers.add(head.round, ReplyHead::kHeld);
+  if (answer.verdict == Promises::Answer::kBusy) return answers.add(head.round, ReplyHead::kBusy);
   if (answer.verdict == Promises::Answer::kRefused)
     return answers.add(head.round, ReplyHead::kRefused);
   // A blind write would drop the key's log, and the contending write could then no longer tell

@@ -46,16 +46,16 @@ void Call::limit_work() {
   if (keyspace.work - work_before_ > kAllWorkMax) refuse(kTooMuchWork);
 }
 
-bool Call::may_hold(size_t elements) {
-  if (elements > kHeldElementsMax)
+bool Call::may_collect(size_t elements) {
+  if (elements > kCollectedElementsMax)
     refuse("TOOBIG the command would combine, sort, move or store more than 2 million elements");
-  held_elements_ = std::max(held_elements_, elements);
+  collected_elements_ = std::max(collected_elements_, elements);
   return reserve(0);
 }
 
 bool Call::reserve(size_t bytes) {
   constexpr size_t kBytesPerElement = 48;
-  bytes += kBytesPerElement * held_elements_;
+  bytes += kBytesPerElement * collected_elements_;
   if (keyspace.waiter == nullptr) {
     if (keyspace.is_hurried && bytes > kQuickWorkMax * kBytesPerWork) cut_short();
   } else if (!failed() && !keyspace.waiter->await_room(bytes)) {

@@ -26,7 +26,7 @@ constexpr const char* kDamagedCollection = "ERR the stored collection is damaged
 constexpr const char* kNoSuchDatabase = "ERR DB index is out of range";
 constexpr const char* kNoKeys = "ERR numkeys should be greater than 0";
 
-constexpr size_t kHeldElementsMax = 2'000'000;
+constexpr size_t kCollectedElementsMax = 2'000'000;
 // This limits a new collection, which is in memory three times: in its source, as a root, and as
 // its pages.
 constexpr size_t kMadeBytesMax = 128 << 20;
@@ -87,7 +87,7 @@ class Call {
   void cut_short();
   // Called before so many elements are in memory at once, other than in the reply. Returns false if
   // the command has failed, as it does if they are too many.
-  bool may_hold(size_t elements);
+  bool may_collect(size_t elements);
   // Called before the command takes so much memory beside those elements. A long run waits for a
   // permit, and a run on the Node's thread is cut short if it is much. Returns false if the command
   // has failed.
@@ -181,7 +181,7 @@ class Call {
   Caller& caller_;
   std::string& out_;
   const uint64_t work_before_ = keyspace.work;
-  size_t held_elements_ = 0;  // The command has had at most so many elements in memory.
+  size_t collected_elements_ = 0;  // The command has had at most so many elements in memory.
   std::string error_;
   bool lacks_pages_ = false;
   Key unknown_;  // This stands in for a key that the keyspace lacks.

@@ -32,7 +32,7 @@ TEST_CASE("golden bytes: the numbers of verbs, statuses and types") {
   using enum Verb;
   CHECK(numbers_of(kRead, kAsk, kRenew, kRelease, kNotice, kCheck, kIsReplaced, kStore, kIntend,
                    kRewrite, kWeak, kRepair) == "000102030405060708090a0b");
-  CHECK(numbers_of(ReplyHead::kOk, ReplyHead::kRefused, ReplyHead::kMustRead, ReplyHead::kHeld,
+  CHECK(numbers_of(ReplyHead::kOk, ReplyHead::kRefused, ReplyHead::kMustRead, ReplyHead::kBusy,
                    ReplyHead::kLater, ReplyHead::kDiskFull, ReplyHead::kWaits,
                    ReplyHead::kFailed) == "0001020304050607");
   CHECK(numbers_of(storage::Wanted::kIfTyped, storage::Wanted::kHead, storage::Wanted::kWhole) ==

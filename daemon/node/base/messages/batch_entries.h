@@ -104,7 +104,7 @@ struct ReplyHead {
     kRefused =
         1,  // by a promise, the floor, the fence or the time; the reply's clock is above these
     kMustRead = 2,  // the key is not for a blind or weak write. An ask has its promise all the same
-    kHeld = 3,   // an ask that gives way would have to wait; a read has met a hold that has lapsed
+    kBusy = 3,   // an ask that gives way would have to wait; a read has met a hold that has lapsed
     kLater = 4,  // nothing was done: the epochs differ, the disk is in doubt, or a queue is full
     kDiskFull = 5,
     kWaits = 6,   // an ask, for the lock of a command that runs long; its answer follows

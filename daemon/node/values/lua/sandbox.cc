@@ -79,12 +79,12 @@ bool Sandbox::may_go_on() {
 bool Sandbox::has_room_for(size_t lua_bytes, size_t outside_bytes) const {
   if (lua_bytes > kMemoryBytesMax) return false;
   if (waiter_ == nullptr) return true;
-  waiter_->footprint.script_bytes = lua_bytes + held_bytes_;
+  waiter_->footprint.script_bytes = lua_bytes + buffer_bytes_;
   return waiter_->await_room(outside_bytes);
 }
 
-void Sandbox::hold(size_t bytes) {
-  held_bytes_ = bytes;
+void Sandbox::reserve_buffers(size_t bytes) {
+  buffer_bytes_ = bytes;
   reserve(0, 0);
 }
 

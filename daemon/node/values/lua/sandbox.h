@@ -48,7 +48,7 @@ class Sandbox {
   void charge(uint64_t work);
   // Called before the buffers of the script's commands and of its reply grow to this size. Raises
   // an error if there is no memory for them.
-  void hold(size_t bytes);
+  void reserve_buffers(size_t bytes);
   // Called before a library takes `outside_bytes` to make a Lua value of `lua_bytes`. Raises an
   // error if there is no memory for that.
   void reserve(size_t lua_bytes, size_t outside_bytes);
@@ -94,7 +94,7 @@ class Sandbox {
   uint64_t* const random_;
   void* const owner_;
   size_t bytes_;
-  size_t held_bytes_ = 0;
+  size_t buffer_bytes_ = 0;
   size_t keys_ = 0;
   std::optional<std::span<char>> shielded_input_;
   const char* limit_met_ = nullptr;

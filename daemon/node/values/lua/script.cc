@@ -257,7 +257,7 @@ class Run {
   int try_call(lua_State* state) {
     answer_.clear();
     is_command_lacking_ = false;
-    if (keyspace_.waiter != nullptr) hold_arguments(state);
+    if (keyspace_.waiter != nullptr) reserve_arguments(state);
     refusal_ = take_arguments(state);
     if (refusal_.empty()) refusal_ = run_command({bytes_, spans_});
     if (keyspace_.waiter != nullptr) check_long_run();
@@ -283,20 +283,20 @@ class Run {
           "TOOBIG the script makes more than 256 MiB of values, and nothing is written");
     }
     sandbox_.set_keys(keyspace_.keys.size() + keyspace_.lacking.size());
-    hold_buffers(0);
+    reserve_buffers(0);
   }
 
   // Called before the arguments of a command are copied. One long string can be many of them.
-  void hold_arguments(lua_State* state) {
+  void reserve_arguments(lua_State* state) {
     size_t bytes = 0;
     for (int i = 1; i <= lua_gettop(state); ++i)
       bytes += lua_type(state, i) == LUA_TSTRING ? lua_objlen(state, i) : 0;
-    hold_buffers(std::min(bytes, kArgumentBytesMax));
+    reserve_buffers(std::min(bytes, kArgumentBytesMax));
   }
 
-  void hold_buffers(size_t argument_bytes) {
+  void reserve_buffers(size_t argument_bytes) {
     // A write copies its arguments before it counts as growth.
-    sandbox_.hold(std::max(bytes_.capacity(), argument_bytes) + argument_bytes +
+    sandbox_.reserve_buffers(std::max(bytes_.capacity(), argument_bytes) + argument_bytes +
                   answer_.capacity() + keyspace_.answer_bytes());
   }
 

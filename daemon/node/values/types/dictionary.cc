@@ -58,7 +58,7 @@ Elements Dictionary::elements_of(std::span<const Entry> found) {
 
 Elements Dictionary::elements() {
   if (!map_) return flat();
-  if (!call_.may_hold(size())) return {};
+  if (!call_.may_collect(size())) return {};
   Elements result;
   result.reserve(stride() * size());
   for_each([&](std::string_view name, std::string_view value) {

@@ -140,7 +140,7 @@ class Restorer final : public storage::StreamVisitor {
     return call_.spend(kWorkPerString + bytes / 4);
   }
 
-  bool has_room(size_t bytes) { return call_.may_hold(++count_) && grow(made_bytes_, bytes); }
+  bool has_room(size_t bytes) { return call_.may_collect(++count_) && grow(made_bytes_, bytes); }
 
   void add_pair(std::string_view first, std::string_view second) {
     if (!has_room(first.size() + second.size())) return;

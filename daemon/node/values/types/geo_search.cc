@@ -274,7 +274,7 @@ std::vector<FoundPlace> find_places(Call& call, SortedSet& set, const GeoQuery& 
   const auto visit = [&](const ScoredMember& member) {
     if (has_enough()) return;
     const std::optional<double> meters = query.area.meters_from(geo::position_of(member.score));
-    if (!meters || !call.may_hold(places.size() + 1)) return;
+    if (!meters || !call.may_collect(places.size() + 1)) return;
     places.push_back({*meters, member});
     if (places.size() / 4 > query.count) keep_first_places(call, query, places);
   };

@@ -60,7 +60,7 @@ Elements combined_keys(Call& call, SetOperation operation, Range words) {
       });
     } else {
       result = combined(operation, result, ordered_members(call, set));
-      if (!call.may_hold(result.size())) return {};
+      if (!call.may_collect(result.size())) return {};
     }
   }
   return result;

@@ -171,7 +171,7 @@ void sort(Call& call) {
   const size_t count = std::min(static_cast<size_t>(options.count), elements.size() - begin);
   if (options.gets.empty()) options.gets.emplace_back("#");
   const size_t results = count * options.gets.size();
-  if (stores && !call.may_hold(results)) return;
+  if (stores && !call.may_collect(results)) return;
   if (!stores)
     expect_names(call, std::span(elements).subspan(begin, count), 10, &SortedElement::name);
   stores ? call.show_count(results) : call.reply.array(results);

@@ -134,7 +134,7 @@ struct Combination {
           found[*at] = {joined(found[*at].first, is_union ? or_zero(score) : score),
                         found[*at].second + 1};
         } else if (adds) {
-          if (!call.may_hold(names.size() + 1)) return {};
+          if (!call.may_collect(names.size() + 1)) return {};
           names.push_back(member.name);
           found.emplace_back(or_zero(score), 1);
         }

@@ -137,7 +137,7 @@ void zrange(Call& call) {
   const size_t begin = options.is_reversed ? range.end - skipped - count : range.begin + skipped;
   const Range chosen{begin, begin + count};
   if (stores) {
-    if (!call.may_hold(count)) return;
+    if (!call.may_collect(count)) return;
     CollectionWriter stored;
     selection.set.for_each(chosen, [&](const ScoredMember& m) { stored.add(m.score, m.name); });
     call.show_count(count);

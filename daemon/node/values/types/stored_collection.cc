@@ -127,7 +127,7 @@ void StoredCollection::read_range(size_t count, const Read& read) {
 std::span<const tree::Entry> StoredCollection::entries(Range ranks) {
   if (ranks.size() == 0 || !map_->knows_ranks()) return {};
   if (ranks == last_ranks_) return last_entries_;
-  if (!call_.may_hold(ranks.size())) return {};
+  if (!call_.may_collect(ranks.size())) return {};
   last_ranks_ = ranks;
   last_entries_.clear();
   read_range(ranks.size(),
@@ -175,7 +175,7 @@ StoredCollection::ScanStep StoredCollection::scan_names(const ScanOptions& optio
 bool StoredCollection::prefers_rebuild(size_t removed) const {
   const uint64_t bytes_each = (map_->key_bytes() + map_->value_bytes()) / size_ + 1;
   const auto fit = [&](size_t count, uint64_t bytes_max) {
-    return count <= kHeldElementsMax && count * bytes_each <= bytes_max;
+    return count <= kCollectedElementsMax && count * bytes_each <= bytes_max;
   };
   const size_t kept = size_ - removed;
   return kept < removed && (fit(kept, kMadeBytesMax) || !fit(removed, kRangeBytesMax));

@@ -2,7 +2,7 @@
 // types share. What cannot be read appears empty, and makes the call void. A change stores the
 // collection; the object and all views into the key's value must not be used afterwards. Each
 // type's for_each() takes any number of elements, whereas a function that returns elements keeps
-// them in memory, and so is limited by Call::may_hold(). Pure.
+// them in memory, and so is limited by Call::may_collect(). Pure.
 #pragma once
 
 #include <functional>

@@ -179,7 +179,7 @@ TEST_CASE("promises: a hold stops reads until its record is on the disk, and a l
   Owner owner;
   owner.answer(ballot_at(4));
   CHECK(owner.reading() == Verdict::kGranted);
-  CHECK(owner.hold(ballot_at(5)) == Verdict::kHeld);  // it waits for no lock
+  CHECK(owner.hold(ballot_at(5)) == Verdict::kBusy);  // it waits for no lock
   owner.release(ballot_at(4));
   REQUIRE(owner.hold(ballot_at(5)) == Verdict::kGranted);
   CHECK(owner.has_holds());
@@ -199,8 +199,8 @@ TEST_CASE("promises: a hold outlasts its lock") {
   owner.sweep(owner.now);
   owner.end_hold(kKey, ballot_at(5, 2));
   owner.store(4);
-  CHECK(owner.reading() == Verdict::kHeld);
-  CHECK(owner.hold(ballot_at(6)) == Verdict::kHeld);
+  CHECK(owner.reading() == Verdict::kBusy);
+  CHECK(owner.hold(ballot_at(6)) == Verdict::kBusy);
   SUBCASE("until a higher ballot has stored") {
     CHECK(owner.answer(ballot_at(6)).meets_hold);
     owner.store(6);
@@ -252,7 +252,7 @@ TEST_CASE("promises: an intent keeps the lock, and its resolution ends it") {
   owner.now += 2 * kLease;
   CHECK(owner.verdict(ballot_at(6)) == Verdict::kWaits);
   CHECK(owner.ask(kKey, ballot_at(6), false, owner.now, owner.now + kLease, false, true).verdict ==
-        Verdict::kHeld);
+        Verdict::kBusy);
   CHECK(owner.judge_store(kKey, hlc_at(5)) == Passage::kFree);
   owner.store(5);
   CHECK(owner.verdict(ballot_at(6)) == Verdict::kGranted);
