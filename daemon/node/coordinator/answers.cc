@@ -28,8 +28,8 @@ void KeyTimes::fill_in(const Row& row, KeyRun& key) {
   const uint64_t told_ms =
       has_read && row.heard.time_lowest != UINT64_MAX ? row.heard.time_lowest : 0;
   key.knows_time = now_ms_ || told_ms != 0;
-  key.past_ms = std::max(now_ms_.value_or(told_ms), has_read ? row.heard.floor_lowest : 0);
-  key.purged = has_read ? row.heard.closed_highest : 0;
+  key.past_ms = std::max(now_ms_.value_or(told_ms), has_read ? row.heard.expiry_floor_lowest : 0);
+  key.purged = has_read ? row.heard.purge_fence_highest : 0;
   key.closed_by_all = closed_by_all(row);
   key.flush = context_.cluster.newest_view().last_flush_of(row.key);
 }

@@ -146,7 +146,7 @@ Draft::Draft(KeyRun& key, Effort& effort, Run& run)
 Outcome Draft::run(const Command& command) {
   if (command.as<RecordRequest>() != nullptr) {
     if (command.rewrite != Command::Rewrite::kNone) {
-      must_store_ |= key_.had_lock || command.rewrite == Command::Rewrite::kFence;
+      must_store_ |= key_.had_lock || command.rewrite == Command::Rewrite::kFencingWrite;
       // The head of a hash does not tell whether any of its fields have expired.
       if (record_.type == ValueType::kHash) need_value();
       checkpoint();

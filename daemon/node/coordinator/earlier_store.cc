@@ -37,7 +37,7 @@ std::expected<const std::vector<Outcome>*, ErrorReply> find_earlier_store(const 
     return std::unexpected(ErrorReply{ErrorReply::kTimeout, "the database was flushed meanwhile"});
   }
 
-  const KeyLog log = KeyLog::of(retry.base, retry.row.heard.closed_highest);
+  const KeyLog log = KeyLog::of(retry.base, retry.row.heard.purge_fence_highest);
   const uint64_t own = log.last_of(retry.writer);
   const auto found = std::ranges::find_if(sent, [&](const Attempts::SentStore& store) {
     return store.ballot == own || store.ballot == log.base;

@@ -58,7 +58,7 @@ News Heal::spread_newest(Row& row) {
   }
   // A page cannot go on under a ballot if one owner's purge fence lags, so it goes by the highest
   // fence. At worst a purged page comes back as garbage.
-  const uint64_t closed = is_page ? row.heard.closed_highest : row.heard.closed_lowest;
+  const uint64_t closed = is_page ? row.heard.purge_fence_highest : row.heard.purge_fence_lowest;
   rounds_.store(row, {.closed = closed, .verb = Verb::kRepair}, std::move(newest.record),
                 newest.stored_by | failed_);
   return News::kNone;

@@ -186,7 +186,7 @@ Task<> Proposer::write_back() {
   forget_all();
   const auto begin = [this](Row& row) {
     if (!row.is_in_doubt || batch_.commands.empty()) return;
-    Command command = rewrite(row.key, Command::Rewrite::kFence);
+    Command command = rewrite(row.key, Command::Rewrite::kFencingWrite);
     command.is_write_back = true;
     command.set_level(rounds_.terms.level);
     context_.run(std::move(command), rounds_.park(row, 1, [&row](Reply& reply) {

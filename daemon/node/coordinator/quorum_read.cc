@@ -93,7 +93,7 @@ News QuorumRead::check_expiry(Row& row, const KeyRun& key, Candidate& candidate)
   candidate.needs_value = false;
   if (candidate.is_weak || !keeps(Rule::kEndIsWritten)) return News::kEnough;
   // Once the expiry floors of all owners have passed the value, none holds a renewal or takes one.
-  if (row.heard.floor_lowest < expires_at) return News::kBusy;
+  if (row.heard.expiry_floor_lowest < expires_at) return News::kBusy;
   if (candidate.copy->stored_by == row.round.all()) return News::kEnough;
   return rounds_.hears_others(row) ? News::kNone : News::kBusy;
 }
@@ -108,7 +108,7 @@ void QuorumRead::repair_stale_owners(const Row& row, const Copy& held) {
       context_.missed.missed(round.link(owner).member, row.key);
     } else {
       context_.links.send(round.link(owner), round.epoch(),
-                          {.closed = row.heard.closed_lowest, .verb = Verb::kRepair}, row.key,
+                          {.closed = row.heard.purge_fence_lowest, .verb = Verb::kRepair}, row.key,
                           held.record);
     }
   });

@@ -21,7 +21,7 @@ void Recovery::decide(const std::string& name, bool has_committed, InnerRequests
   if (storage::is_decision_key(name)) runtime.observe(storage::ballot_of_decision(name).hlc);
   if (has_committed) return propose(name, true);
   using enum Command::Rewrite;
-  context_.run(rewrite(name, runtime.keeps(Rule::kAbortIsWritten) ? kFence : kUnlessAgreed),
+  context_.run(rewrite(name, runtime.keeps(Rule::kAbortIsWritten) ? kFencingWrite : kUnlessAgreed),
                [this, name](Reply& reply) {
                  if (const auto* const read = std::get_if<RecordReply>(&reply)) {
                    if (read->found && storage::is_undecided(name, read->value()))

@@ -68,11 +68,11 @@ struct Row {
   ReplicaSet locked = 0;
   ReplicaSet were_absent = 0;  // These owners had no record in an earlier round of this ballot.
   Copies copies{};
-  // Heard sums up the replies of the owners that have answered. `closed` is an owner's purge fence.
+  // Heard sums up the replies of the owners that have answered.
   struct Heard {
-    uint64_t closed_lowest = UINT64_MAX;
-    uint64_t closed_highest = 0;
-    uint64_t floor_lowest = UINT64_MAX;
+    uint64_t purge_fence_lowest = UINT64_MAX;
+    uint64_t purge_fence_highest = 0;
+    uint64_t expiry_floor_lowest = UINT64_MAX;
     uint64_t time_lowest = UINT64_MAX;  // This stays UINT64_MAX if no owner knows the time.
     uint64_t noticed = 0;      // This is the newest intent for which some owner has a notice.
     ReplicaSet unsteady = 0;   // These owners have set ReplyHead::is_unsteady.

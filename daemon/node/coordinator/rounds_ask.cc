@@ -163,9 +163,9 @@ void Rounds::take_record(Row& row, uint32_t owner, const ReplyHead& head, std::s
   }
   if (head.is_unsteady != 0) heard.unsteady |= bit;
   if (reply.may_lack_holds() && runtime_.keeps(Rule::kDoubtRestarted)) heard.restarted |= bit;
-  heard.closed_lowest = std::min(heard.closed_lowest, reply.closed());
-  heard.closed_highest = std::max(heard.closed_highest, reply.closed());
-  heard.floor_lowest = std::min(heard.floor_lowest, reply.expiry_floor());
+  heard.purge_fence_lowest = std::min(heard.purge_fence_lowest, reply.closed());
+  heard.purge_fence_highest = std::max(heard.purge_fence_highest, reply.closed());
+  heard.expiry_floor_lowest = std::min(heard.expiry_floor_lowest, reply.expiry_floor());
   if (reply.expiry_time() != 0)
     heard.time_lowest = std::min(heard.time_lowest, reply.expiry_time());
 }

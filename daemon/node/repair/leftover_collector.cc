@@ -121,7 +121,7 @@ Task<bool> LeftoverCollector::finish_decision(std::string key) {
 // Leftover pages were stored under ballots that this daemon has seen. So behind a fence no root
 // that names them can win any more, unless it is the one that was found, or comes from that.
 Command LeftoverCollector::fence(const std::string& key) const {
-  return rewrite(key, runtime_.keeps(Rule::kFenceGeneration) ? Command::Rewrite::kFence
+  return rewrite(key, runtime_.keeps(Rule::kFenceGeneration) ? Command::Rewrite::kFencingWrite
                                                              : Command::Rewrite::kNone);
 }
 

@@ -39,11 +39,11 @@ void Journal::add(const std::string* change) {
   if (!std::exchange(has_news_, true)) wake_at(runtime_.now.at);
 }
 
-void Journal::add_read(std::string_view key, std::string_view record, uint64_t floor_ms) {
+void Journal::add_read(std::string_view key, std::string_view record, uint64_t expiry_floor_ms) {
   const auto read = storage::RecordView::parse(record);
   if (!read || storage::is_internal(key)) return;
   const uint64_t expires_at_ms = storage::first_expiry(read->expires_at(), read->type, read->value);
-  if (expires_at_ms <= floor_ms) return;
+  if (expires_at_ms <= expiry_floor_ms) return;
   std::string entry;
   storage::append_fixed(entry, ChangeHead{.stamp = kReadStamp,
                                           .hlc = KeyLog::of(*read).changed,

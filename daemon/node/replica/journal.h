@@ -35,7 +35,7 @@ class Journal final : public Part {
   bool lists_reads() const { return lists_reads_; }
   // Lists a read of the record, or of its head, if a lifetime in it ends after the expiry floor.
   // REQUIRES: lists_reads().
-  void add_read(std::string_view key, std::string_view record, uint64_t floor_ms);
+  void add_read(std::string_view key, std::string_view record, uint64_t expiry_floor_ms);
 
   void on_request(const pb::Envelope& message);
   void on_deadline(uint64_t cookie) override;

@@ -7,7 +7,7 @@
 
 namespace torc::node {
 
-void Promises::raise_floor(uint64_t hlc) {
+void Promises::raise_promise_floor(uint64_t hlc) {
   if (keeps_floor_) floor_ = std::max(floor_, hlc);
   count_all_as_written(hlc);
 }

@@ -30,7 +30,7 @@ class Promises {
   Promises(size_t slots, bool keeps_floor) : slot_count_(slots), keeps_floor_(keeps_floor) {}
 
   // Raises the promise floor: from now on all keys count as promised up to `hlc`.
-  void raise_floor(uint64_t hlc);
+  void raise_promise_floor(uint64_t hlc);
   // Makes all keys count as written just now, so that no read which has begun is steady.
   void count_all_as_written(uint64_t hlc);
 

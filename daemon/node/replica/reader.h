@@ -31,13 +31,13 @@ struct Question : RequestHead {
 class Reader final : public Part {
  public:
   Reader(Runtime& runtime, const ClusterState& cluster, DiskState& disk, ExpiryClock& expiry,
-         const PurgeFence& fence, const Ownership& ownership, DiskGuard& guard,
+         const PurgeFence& purge_fence, const Ownership& ownership, DiskGuard& guard,
          const Promises& promises, const Notices& notices, Journal& journal)
       : runtime_(runtime),
         cluster_(cluster),
         disk_(disk),
         expiry_(expiry),
-        fence_(fence),
+        purge_fence_(purge_fence),
         ownership_(ownership),
         guard_(guard),
         promises_(promises),
@@ -87,7 +87,7 @@ class Reader final : public Part {
   const ClusterState& cluster_;
   DiskState& disk_;
   ExpiryClock& expiry_;
-  const PurgeFence& fence_;
+  const PurgeFence& purge_fence_;
   const Ownership& ownership_;
   DiskGuard& guard_;
   const Promises& promises_;

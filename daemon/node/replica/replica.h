@@ -24,14 +24,14 @@ namespace torc::node {
 class Replica final : public Part {
  public:
   Replica(Runtime& runtime, const ClusterState& cluster, DiskState& disk, ClockKeeper& clock,
-          ExpiryClock& expiry, const PurgeFence& fence, const Ownership& ownership,
+          ExpiryClock& expiry, const PurgeFence& purge_fence, const Ownership& ownership,
           DiskGuard& guard, TopologyHooks& hooks, MissedWrites& missed)
       : runtime_(runtime),
         cluster_(cluster),
         disk_(disk),
         clock_(clock),
         expiry_(expiry),
-        fence_(fence),
+        purge_fence_(purge_fence),
         ownership_(ownership),
         guard_(guard),
         hooks_(hooks),
@@ -39,12 +39,12 @@ class Replica final : public Part {
         promises_(runtime.config.promise_slots, runtime.keeps(Rule::kFloor)),
         notices_(runtime.config.promise_slots),
         journal_(runtime, cluster, disk),
-        reader_(runtime, cluster, disk, expiry, fence, ownership, guard, promises_, notices_,
+        reader_(runtime, cluster, disk, expiry, purge_fence, ownership, guard, promises_, notices_,
                 journal_) {}
 
   // Raises the promise floor to the clock. The clock has passed the promises that this daemon does
   // not know: those of its previous process, and those of the owners whose place it has taken.
-  void forget_promises() { promises_.raise_floor(runtime_.hlc.read(0)); }
+  void forget_promises() { promises_.raise_promise_floor(runtime_.hlc.read(0)); }
   void on_restart() { reader_.on_restart(); }
   void on_flush() { promises_.count_all_as_written(runtime_.hlc.read(0)); }
 
@@ -139,7 +139,7 @@ class Replica final : public Part {
   DiskState& disk_;
   ClockKeeper& clock_;
   ExpiryClock& expiry_;
-  const PurgeFence& fence_;
+  const PurgeFence& purge_fence_;
   const Ownership& ownership_;
   DiskGuard& guard_;
   TopologyHooks& hooks_;

@@ -140,8 +140,8 @@ TEST_CASE("promises: what is forgotten counts as promised") {
     CHECK(owner.is_idle());
   }
   SUBCASE("by a restart") {
-    owner.raise_floor(hlc_at(5));
-    owner.raise_floor(hlc_at(1));
+    owner.raise_promise_floor(hlc_at(5));
+    owner.raise_promise_floor(hlc_at(1));
   }
   CHECK(owner.judge_store(kKey, hlc_at(4)) == Passage::kForgotten);
   CHECK(owner.judge_store(kKey, hlc_at(5)) == Passage::kFree);
@@ -236,7 +236,7 @@ TEST_CASE("promises: a key is steady unless it was written since, or is about to
     owner.hold(ballot_at(3));
   }
   SUBCASE("a restart has lost what was written") {
-    owner.raise_floor(hlc_at(3));
+    owner.raise_promise_floor(hlc_at(3));
   }
   CHECK_FALSE(owner.is_steady(kKey, count));
 }
