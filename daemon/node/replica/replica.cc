@@ -197,33 +197,33 @@ bool Replica::keeps_hold(Promises::KeyId key, const storage::Version& ballot,
 }
 
 void Replica::wait(Promises::KeyId key, const Asker& asker, const Entry& entry, Instant until) {
-  Line& line = lines_[key];
+  WaitQueue& queue = wait_queues_[key];
   const auto ballot_of = [](const Waiter& waiter) {
     return storage::Version{waiter.head.ballot, waiter.asker.id};
   };
   const storage::Version ballot{entry.head.ballot, asker.id};
-  const auto at = std::ranges::lower_bound(line.waiters, ballot, {}, ballot_of);
+  const auto at = std::ranges::lower_bound(queue.waiters, ballot, {}, ballot_of);
   const bool is_read = entry.head.verb == Verb::kRead;
-  if (!is_read && at != line.waiters.end() && ballot_of(*at) == ballot) {
+  if (!is_read && at != queue.waiters.end() && ballot_of(*at) == ballot) {
     at->head = entry.head;
     at->since = runtime_.now.at;
   } else {
     Waiter waiter{asker, entry.head, std::string(entry.key), runtime_.now.at};
     if (is_read) {
-      line.reads.push_back(std::move(waiter));
+      queue.reads.push_back(std::move(waiter));
     } else {
-      line.waiters.insert(at, std::move(waiter));
+      queue.waiters.insert(at, std::move(waiter));
     }
     waiting_bytes_ += sizeof(Waiter) + entry.key.size();
   }
-  if (line.timer == 0 && until != kNever) line.timer = runtime_.deadlines.set(until, *this, key);
+  if (queue.timer == 0 && until != kNever) queue.timer = runtime_.deadlines.set(until, *this, key);
 }
 
 void Replica::release(Promises::KeyId key, const storage::Version& ballot) {
   promises_.release(key, ballot);
-  const auto line = lines_.find(key);
-  if (line == lines_.end()) return;
-  std::erase_if(line->second.waiters, [&](const Waiter& waiter) {
+  const auto queue = wait_queues_.find(key);
+  if (queue == wait_queues_.end()) return;
+  std::erase_if(queue->second.waiters, [&](const Waiter& waiter) {
     const bool is_meant = waiter.head.ballot == ballot.hlc && waiter.asker.id == ballot.node;
     if (is_meant) waiting_bytes_ -= sizeof(Waiter) + waiter.key.size();
     return is_meant;
@@ -232,11 +232,11 @@ void Replica::release(Promises::KeyId key, const storage::Version& ballot) {
 }
 
 void Replica::wake(Promises::KeyId key) {
-  const auto line = lines_.extract(key);
-  if (line.empty()) return;
-  runtime_.deadlines.cancel(line.mapped().timer);
-  retry(line.mapped().reads);
-  retry(line.mapped().waiters);
+  const auto queue = wait_queues_.extract(key);
+  if (queue.empty()) return;
+  runtime_.deadlines.cancel(queue.mapped().timer);
+  retry(queue.mapped().reads);
+  retry(queue.mapped().waiters);
 }
 
 void Replica::retry(const std::vector<Waiter>& waiters) {
@@ -427,7 +427,7 @@ void Replica::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
   pb::BatchReply reply;
   reply.set_has_stored(true);
   answers.send(runtime_, cluster_, disk_.room(), stores.asker, std::move(reply));
-  if (lines_.empty()) return;
+  if (wait_queues_.empty()) return;
   for (const Store& store : stores.stores) wake(store.key);
 }
 

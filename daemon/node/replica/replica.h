@@ -84,7 +84,7 @@ class Replica final : public Part {
     std::string key;
     Instant since;
   };
-  struct Line {
+  struct WaitQueue {
     std::vector<Waiter> waiters{};  // The asks are sorted, with the lowest ballot first.
     std::vector<Waiter> reads{};    // The reads are served before the asks.
     Deadlines::Handle timer = 0;
@@ -148,7 +148,7 @@ class Replica final : public Part {
   Notices notices_;
   Journal journal_;
   Reader reader_;
-  std::map<Promises::KeyId, Line> lines_;
+  std::map<Promises::KeyId, WaitQueue> wait_queues_;
   std::vector<Entry> entries_;  // These are the entries of the batch that is being served.
   // That batch has released these keys, whose waiters are woken at its end.
   std::vector<Promises::KeyId> released_;

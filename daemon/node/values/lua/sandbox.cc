@@ -8,10 +8,10 @@
 namespace torc::node::lua {
 namespace {
 
-constexpr int kInstructionsPerLook = 1000;
+constexpr int kInstructionsPerCheck = 1000;
 // The limits are checked more often once there are large blocks, since each instruction could go
 // through a whole block.
-constexpr size_t kBytesPerLook = 16 << 20;
+constexpr size_t kBytesPerCheck = 16 << 20;
 constexpr uint64_t kNsPerWork = 20;
 constexpr uint64_t kWorkPerTiming = 20'000;  // The time is read after so much charged work.
 constexpr uint64_t kWorkOfAllocation = 8;
@@ -41,11 +41,11 @@ Sandbox::Sandbox(Snapshot& snapshot, uint64_t& work, uint64_t work_max, uint64_t
       owner_(owner),
       bytes_(std::max(snapshot.bytes(), image.size())),
       state_(snapshot.open(allocate, this, image)) {
-  work_ += kInstructionsPerLook;  // The instructions after the last check are charged in advance.
-  lua_sethook(state_, look, LUA_MASKCOUNT, kInstructionsPerLook);
+  work_ += kInstructionsPerCheck;  // The instructions after the last check are charged in advance.
+  lua_sethook(state_, check_limits, LUA_MASKCOUNT, kInstructionsPerCheck);
 }
 
-void Sandbox::look(lua_State* state, lua_Debug* /*where*/) {
+void Sandbox::check_limits(lua_State* state, lua_Debug* /*where*/) {
   Sandbox& self = of(state);
   const auto instructions = static_cast<uint64_t>(lua_gethookcount(state));
   self.work_ += instructions;
@@ -118,9 +118,9 @@ void* Sandbox::allocate(void* sandbox, void* block, size_t before, size_t after)
       if (!self.shielded_input_) return nullptr;
       std::ranges::fill(std::exchange(*self.shielded_input_, {}), '\0');
     }
-    if (const auto count = static_cast<int>(std::max<size_t>(kBytesPerLook / after, 16));
+    if (const auto count = static_cast<int>(std::max<size_t>(kBytesPerCheck / after, 16));
         count < lua_gethookcount(self.state_)) {
-      lua_sethook(self.state_, look, LUA_MASKCOUNT, count);
+      lua_sethook(self.state_, check_limits, LUA_MASKCOUNT, count);
     }
   }
   self.bytes_ += after - before;

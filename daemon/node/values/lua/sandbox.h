@@ -70,7 +70,7 @@ class Sandbox {
   void end_shield();
 
  private:
-  static void look(lua_State* state, lua_Debug* where);
+  static void check_limits(lua_State* state, lua_Debug* where);
   static void* allocate(void* sandbox, void* block, size_t before, size_t after);
 
   bool is_timed() const { return waiter_ != nullptr && thread_time_ns != nullptr; }
