@@ -193,9 +193,10 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
  private:
   bool is_member() const { return cluster_.view != nullptr; }
   size_t operations_running() const {
-    return coordinator_.running() + handoff_sender_.running() + scanner_.running() + status_.running() +
-           changes_.running() + backups_.running() + time_desk_.running() + flusher_.running() +
-           broker_.running() + scripts_.running() + tags_.running() + clients_.running();
+    return coordinator_.running() + handoff_sender_.running() + scanner_.running() +
+           status_.running() + changes_.running() + backups_.running() + time_desk_.running() +
+           flusher_.running() + broker_.running() + scripts_.running() + tags_.running() +
+           clients_.running();
   }
 
   void on_heard(const pb::Envelope& message, bool tells_health);
@@ -286,7 +287,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
                             ownership_, disk_guard_, *this};
   Links links_{runtime_, cluster_, health_};
   HandoffSender handoff_sender_{runtime_, cluster_, health_};
-  Coordinator coordinator_{runtime_,      cluster_, time_,     health_,    disk_, clock_,
+  Coordinator coordinator_{runtime_,      cluster_, time_,     health_,         disk_, clock_,
                            expiry_clock_, links_,   redialer_, handoff_sender_, *this, *this};
   RangeFetcher ranges_{runtime_, cluster_, time_, expiry_clock_, links_, redialer_, *this};
   Scanner scanner_{runtime_, cluster_, ranges_};

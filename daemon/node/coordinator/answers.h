@@ -30,7 +30,8 @@ inline bool is_noticed(const Row& row, const storage::RecordView& record) {
 // Returns the lowest purge fence of the owners if all of them have answered, and otherwise 0.
 inline uint64_t closed_by_all(const Row& row) {
   const ReplicaSet all = row.round.all();
-  return row.round.answered == all && row.round.compared() == all ? row.heard.purge_fence_lowest : 0;
+  return row.round.answered == all && row.round.compared() == all ? row.heard.purge_fence_lowest
+                                                                  : 0;
 }
 
 // Returns the record that an intent becomes by this decision. No owner holds the result.

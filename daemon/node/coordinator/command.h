@@ -54,7 +54,7 @@ struct Command {
   enum class Rewrite : uint8_t {
     kNone,
     kUnlessAgreed,  // The record is stored unless a majority has it already.
-    kFencingWrite,         // A fencing write stores in any case, so that no earlier ballot can still win.
+    kFencingWrite,  // A fencing write stores in any case, so that no earlier ballot can still win.
   };
   // Sharing tells with which other commands a command may run in one batch. Each error that may
   // have been caused by another command takes it one step towards kNone.

@@ -22,8 +22,8 @@ class Coordinator final : public Part {
  public:
   Coordinator(Runtime& runtime, const ClusterState& cluster, const TimeState& time,
               const HealthState& health, const DiskState& disk, ClockKeeper& clock,
-              const ExpiryClock& expiry, Links& links, Redialer& redialer, HandoffSender& handoff_sender,
-              TopologyHooks& hooks, MissedWrites& missed);
+              const ExpiryClock& expiry, Links& links, Redialer& redialer,
+              HandoffSender& handoff_sender, TopologyHooks& hooks, MissedWrites& missed);
 
   // Accepts a command, which begins at the end of this turn of the event loop at the earliest. A
   // command without a deadline gets the usual timeout of a request.

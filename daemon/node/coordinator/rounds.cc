@@ -58,8 +58,9 @@ bool Rounds::has_enough_owners(Row& row) {
     row.quorum = row.quorum.of_old();
   }
   const size_t lacking = row.quorum.lacks(row.round.reachable());
-  if (lacking == 0 || (terms.level.kind == Level::kSloppy && terms.ballot == Terms::Ballot::kWeak &&
-                       context_.handoff_sender.fallbacks_for(row.round.partition()).size() >= lacking)) {
+  if (lacking == 0 ||
+      (terms.level.kind == Level::kSloppy && terms.ballot == Terms::Ballot::kWeak &&
+       context_.handoff_sender.fallbacks_for(row.round.partition()).size() >= lacking)) {
     return true;
   }
   auto error = row.round.redial(context_.redialer, row.quorum, began);

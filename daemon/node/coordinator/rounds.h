@@ -90,8 +90,8 @@ struct Row {
   // ---- Store
   RequestHead store{};  // Its verb is kRead until a store begins.
   std::string record{};
-  ReplicaSet promised = 0;  // These owners had answered the ask.
-  ReplicaSet stored_by = 0;   // These owners had the record before the store.
+  ReplicaSet promised = 0;   // These owners had answered the ask.
+  ReplicaSet stored_by = 0;  // These owners had the record before the store.
   // This is set when the epoch ends during a pipeline's store. The store then goes on until these
   // owners have answered, which have granted its hold and are still owners.
   ReplicaSet last_holders = 0;

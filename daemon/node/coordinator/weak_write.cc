@@ -78,9 +78,9 @@ void WeakWrite::on_stored(Row& row, News news) {
 void WeakWrite::hand_off(Row& row) {
   Command& command = commands.front();
   context_.handoff_sender.keep({command.id, command.deadline, take_kept_write(row),
-                           context_.handoff_sender.fallbacks_for(row.round.partition()),
-                           row.quorum.lacks(row.round.answered),
-                           std::get<PutReply>(*run_.outcomes.front().reply)});
+                                context_.handoff_sender.fallbacks_for(row.round.partition()),
+                                row.quorum.lacks(row.round.answered),
+                                std::get<PutReply>(*run_.outcomes.front().reply)});
   coordinator_.on_answered(command);
   rounds_.close(row);
 }

@@ -15,7 +15,7 @@ bool may_be_dropped(const ClusterView& view, NodeId member) {
 }  // namespace
 
 std::vector<NodeId> HandoffSender::members_of(const pb::TopologyBody& topology,
-                                         uint32_t partition) const {
+                                              uint32_t partition) const {
   std::vector<NodeId> members;
   // A member that is out is no fallback, since purges do not wait for the writes that it keeps.
   for (const pb::TopologyMember& member : topology.members()) {

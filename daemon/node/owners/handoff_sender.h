@@ -1,7 +1,7 @@
-// HandoffSender: the sending side of hinted handoff. It has other members, the *fallbacks*, keep a write
-// for owners that cannot take it now; repair/handoff.h is their side. The write is one at level
-// sloppy, a causal one that no majority has stored, or one that this daemon has kept and passes on
-// as it leaves. Driven by the Coordinator.
+// HandoffSender: the sending side of hinted handoff. It has other members, the *fallbacks*, keep a
+// write for owners that cannot take it now; repair/handoff.h is their side. The write is one at
+// level sloppy, a causal one that no majority has stored, or one that this daemon has kept and
+// passes on as it leaves. Driven by the Coordinator.
 #pragma once
 
 #include <cstdint>

@@ -43,8 +43,12 @@ class Healer {
     TaskGroup running_;
   };
 
-  Healer(Runtime& runtime, Coordinator& coordinator, RangeFetcher& ranges, HandoffSender& handoff_sender)
-      : runtime_(runtime), coordinator_(coordinator), ranges_(ranges), handoff_sender_(handoff_sender) {}
+  Healer(Runtime& runtime, Coordinator& coordinator, RangeFetcher& ranges,
+         HandoffSender& handoff_sender)
+      : runtime_(runtime),
+        coordinator_(coordinator),
+        ranges_(ranges),
+        handoff_sender_(handoff_sender) {}
 
   Task<Reply> run(Command command);
   // Makes the living owners of each key equal, in a Window.

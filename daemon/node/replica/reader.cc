@@ -36,7 +36,8 @@ void Reader::submit(const Asker& asker) {
 }
 
 Reader::Pending Reader::begin(const Asker& asker) const {
-  return {asker, runtime_.now.at, purge_fence_.closed(), expiry_.floor(), cluster_.view->last_flush()};
+  return {asker, runtime_.now.at, purge_fence_.closed(), expiry_.floor(),
+          cluster_.view->last_flush()};
 }
 
 Reader::Pending Reader::end(uint64_t cookie) {

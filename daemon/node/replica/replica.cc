@@ -353,7 +353,8 @@ ReplyHead::Status Replica::check_store(const Entry& entry, const RecordView& rec
   if (!disk_.room().takes(limit_for(entry.head, record), bytes_to_admit(record, bytes)))
     return ReplyHead::kDiskFull;
   if (verb == Verb::kRepair) return ReplyHead::kOk;
-  if ((record.is_only_log() ? storage::oldest_hlc(record) : record.version.hlc) <= purge_fence_.refused())
+  if ((record.is_only_log() ? storage::oldest_hlc(record) : record.version.hlc) <=
+      purge_fence_.refused())
     return ReplyHead::kRefused;
   if (verb == Verb::kWeak) return ReplyHead::kOk;
   // A later write may have got its promises from other owners, and have overtaken the store of a
@@ -380,7 +381,8 @@ ReplyHead::Status Replica::check_store(const Entry& entry, const RecordView& rec
 bool Replica::may_be_purged(uint32_t partition, uint64_t closed, const RecordView& record) const {
   // A causal record goes by the present purge fence, since siblings of an older format could change
   // the garbage after the owners have compared it.
-  const uint64_t fence = record.causal.empty() ? purge_fence_.purged_under(partition) : purge_fence_.closed();
+  const uint64_t fence =
+      record.causal.empty() ? purge_fence_.purged_under(partition) : purge_fence_.closed();
   return closed < fence && storage::oldest_hlc(record) <= purge_fence_.closed() &&
          runtime_.keeps(Rule::kFenceRepairs);
 }

@@ -304,7 +304,7 @@ class DataEnv : public Env,
   HandoffSender handoff_sender{runtime, context.cluster, context.health};
   Coordinator coordinator{runtime,      context.cluster, context.time, context.health,
                           context.disk, clock,           expiry,       links,
-                          redialer,     handoff_sender,       *this,        *this};
+                          redialer,     handoff_sender,  *this,        *this};
   RangeFetcher ranges{runtime, context.cluster, context.time, expiry, links, redialer, *this};
   Healer healer{runtime, coordinator, ranges, handoff_sender};
   LeftoverCollector leftovers{runtime, context.cluster, healer};

@@ -297,7 +297,7 @@ class Run {
   void reserve_buffers(size_t argument_bytes) {
     // A write copies its arguments before it counts as growth.
     sandbox_.reserve_buffers(std::max(bytes_.capacity(), argument_bytes) + argument_bytes +
-                  answer_.capacity() + keyspace_.answer_bytes());
+                             answer_.capacity() + keyspace_.answer_bytes());
   }
 
   // Copies the arguments of a call from Lua's stack. Returns the error, or an empty text. It raises

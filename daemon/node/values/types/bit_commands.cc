@@ -123,7 +123,7 @@ class FieldEditor {
   Call& call_;
   StringValue string_;
   std::map<size_t, char> changed_;  // The changed bytes are keyed by offset.
-  size_t size_min_ = 0;  // The string must reach the last field that was to be written.
+  size_t size_min_ = 0;             // The string must reach the last field that was to be written.
 };
 
 // Returns the range of the bytes that contain these bits.

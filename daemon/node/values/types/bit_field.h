@@ -13,7 +13,7 @@ enum class Overflow : uint8_t { kWrap, kSaturate, kFail };
 
 struct BitField {
   size_t offset = 0;  // Bit 0 is the highest bit of the first byte.
-  size_t bits = 1;  // An unsigned field has at most 63 bits.
+  size_t bits = 1;    // An unsigned field has at most 63 bits.
   bool is_signed = false;
 
   // Returns the length of the shortest string that contains the field.

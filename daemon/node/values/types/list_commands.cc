@@ -41,7 +41,7 @@ Range place_in(Call& call, size_t size) {
 struct FindOptions {
   int64_t rank = 1;
   std::optional<size_t> count{};  // 0 asks for all matches.
-  size_t looked_at_max = 0;  // 0 sets no limit.
+  size_t looked_at_max = 0;       // 0 sets no limit.
 
   static FindOptions of(Call& call) {
     FindOptions options;

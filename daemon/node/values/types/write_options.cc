@@ -10,7 +10,7 @@ namespace {
 // repeated, and its last number counts. That number is checked once all options are known.
 struct ExpiryOption {
   std::string_view word{};  // This is in capitals, or empty if no option was given.
-  size_t number = 0;  // This word has the time, unless it is 0.
+  size_t number = 0;        // This word has the time, unless it is 0.
 
   // Takes word `i`, and moves `i` to the option's last word. Returns false if it is none of these
   // options, or contradicts an earlier one.

@@ -37,7 +37,7 @@ struct FieldOptions {
   SetOptions::Condition of_key = SetOptions::Condition::kAlways;
   SetOptions::Condition of_fields = SetOptions::Condition::kAlways;
   std::string_view unit{};  // This is EX, PX, EXAT, PXAT, KEEPTTL, PERSIST or empty.
-  size_t number = 0;  // This word has the time, unless it is 0.
+  size_t number = 0;        // This word has the time, unless it is 0.
 
   Expiry expiry(Call& call) const;
 };
@@ -51,7 +51,7 @@ FieldOptions field_options(Call& call, size_t end);       // HSETEX HGETEX
 
 SetOptions set_options(Call& call);        // SET
 SetOptions setex_options(Call& call);      // SETEX PSETEX
-SetOptions msetex_options(Call& call);  // MSETEX (it leaves the value unset)
+SetOptions msetex_options(Call& call);     // MSETEX (it leaves the value unset)
 ExpireOptions expire_options(Call& call);  // EXPIRE PEXPIRE EXPIREAT PEXPIREAT
 Expiry getex_expiry(Call& call);           // GETEX with options
 int64_t increment_of(Call& call);          // INCR DECR INCRBY DECRBY
