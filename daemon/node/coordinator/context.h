@@ -58,7 +58,7 @@ struct CoordinatorContext {
   // This changes whenever the answers of this daemon's disk stop counting, or count again.
   uint32_t doubts = 0;
   size_t transaction_bytes = 0;  // The running transactions have read so many bytes of records.
-  size_t transaction_keys = 0;   // The large ones among them have so many keys.
+  size_t transaction_keys = 0;   // The large transactions have so many keys.
   // This caches some of the known decisions, by the key under which they are stored.
   std::map<std::string, Decision> decisions{};
   std::shared_ptr<PageCache> page_cache =

@@ -144,7 +144,7 @@ class PageSet final : public storage::PageSource {
   std::vector<Page> wanted_;
   // This has the root of each key after its checkpoint.
   std::map<std::string, std::string, std::less<>> roots_;
-  std::vector<Page> changed_;     // Those checkpoints have changed these pages.
+  std::vector<Page> changed_;     // The checkpoints in `roots_` have changed these pages.
   std::vector<Page> made_;        // These are the pages of the generations that this run has made.
   std::vector<TreeCopy> copies_;  // This run has ordered these copies.
   // This is the next new generation, or 0 if prepare() has not given one.

@@ -88,7 +88,7 @@ struct Row {
   size_t lacked_bytes = 0;  // With News::kLarge, the record has this size.
 
   // ---- Store
-  RequestHead store{};  // Its verb is kRead until a store begins.
+  RequestHead store{};  // The verb is kRead until a store begins.
   std::string record{};
   ReplicaSet promised = 0;   // These owners had answered the ask.
   ReplicaSet stored_by = 0;  // These owners had the record before the store.

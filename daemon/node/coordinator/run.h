@@ -52,8 +52,8 @@ struct KeyRun {
   // The key's commands must not run again once the record has taken effect.
   bool has_effect = false;
   bool has_expired = false;       // This run stores the expiry of the value, and notifies it.
-  bool has_lost_fields = false;   // This run does the same for some or all fields of a hash.
-  bool only_expires = false;      // That expiry is the record's only effect.
+  bool has_lost_fields = false;   // This run stores and notifies the expiry of hash fields.
+  bool only_expires = false;      // An expiry is the record's only effect.
   bool needs_checkpoint = false;  // The new record is a root that is due for a checkpoint.
   bool lacks_value = false;       // The run needs the value, and the base is only a head.
   uint64_t alive_until = 0;       // This becomes RequestHead::alive_until of the store.

@@ -150,7 +150,7 @@ class Replica final : public Part {
   Reader reader_;
   std::map<Promises::KeyId, WaitQueue> wait_queues_;
   std::vector<Entry> entries_;  // These are the entries of the batch that is being served.
-  // That batch has released these keys, whose waiters are woken at its end.
+  // The batch being served has released these keys, whose waiters are woken at its end.
   std::vector<Promises::KeyId> released_;
   std::vector<Waiter> above_ceiling_;
   size_t waiting_bytes_ = 0;  // All waiters together take so much memory.

@@ -19,7 +19,7 @@ struct KeyPlaces {
   int last = 0;   // A negative number counts from the end.
   int step = 0;
   int count_at = 0;      // Unless this is 0, that word tells how many further keys follow it.
-  int counted_step = 1;  // Those further keys are so many words apart.
+  int counted_step = 1;  // The counted keys are so many words apart.
   bool follow_streams = false;  // The keys are the first half of the words behind STREAMS.
 
   bool are_movable() const { return count_at != 0 || follow_streams; }

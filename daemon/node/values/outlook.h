@@ -23,9 +23,9 @@ struct Blocking {
 
 struct Outlook {
   std::string error{};        // If this is not empty, it is the answer whatever the keys contain.
-  bool is_refused = false;    // That error discards a transaction, as a wrong arity does.
+  bool is_refused = false;    // `error` discards a transaction, as a wrong arity does.
   std::string_view value{};   // The command brings this string to be stored or compared.
-  size_t compared_bytes = 0;  // It brings a second string of this size, which the key must match.
+  size_t compared_bytes = 0;  // The key must match a second string of this size.
   Expiry expiry{};            // A blind set stores its value with this expiry.
   bool only_reads = false;    // The command only reads, although its row says that it writes.
   bool reveals = false;       // The command is refused without the right to read.
