@@ -7,7 +7,7 @@
 
 namespace torc::node {
 
-void Promises::raise_floor(uint64_t hlc) {
+void Promises::raise_promise_floor(uint64_t hlc) {
   if (keeps_floor_) floor_ = std::max(floor_, hlc);
   count_all_as_written(hlc);
 }
@@ -18,7 +18,7 @@ void Promises::count_all_as_written(uint64_t hlc) {
 
 Promises::Answer Promises::ask(KeyId key, const storage::Version& ballot, bool reads, Instant now,
                                Instant until, bool holds, bool gives_way) {
-  // As long as a batch usually needs to try again.
+  // A key counts as contended for as long as a batch usually needs for a retry.
   constexpr uint64_t kContendedFor = storage::Hlc::from_ms(2000);
   Busy& busy = make_busy(key);
   if (ballot == busy.promise) {
@@ -29,7 +29,7 @@ Promises::Answer Promises::ask(KeyId key, const storage::Version& ballot, bool r
   } else if (const Instant end = end_of_lock(busy);
              (gives_way && end > now) ||
              (holds && (end > now || (busy.hold && busy.stores == 0)))) {
-    return {Answer::kHeld};
+    return {Answer::kBusy};
   } else if (busy.stores > 0 || end > now) {
     return {.verdict = Answer::kWaits, .until = busy.stores > 0 ? kNever : end};
   } else {
@@ -52,7 +52,7 @@ Promises::Answer Promises::read(KeyId key, Instant now) const {
   if (busy == nullptr || !busy->hold) return {Answer::kGranted};
   if (busy->stores > 0) return {Answer::kWaits};
   const Instant end = end_of_lock(*busy);
-  return end <= now ? Answer{Answer::kHeld} : Answer{.verdict = Answer::kWaits, .until = end};
+  return end <= now ? Answer{Answer::kBusy} : Answer{.verdict = Answer::kWaits, .until = end};
 }
 
 storage::Version Promises::holder(KeyId key, Instant now) const {
@@ -144,7 +144,7 @@ void Promises::end_store(KeyId key, uint64_t stored) {
 }
 
 void Promises::sweep(Instant now) {
-  // No request lasts so long.
+  // No request lasts this long, so an older hold is left over and can go.
   constexpr Duration kHoldMax = std::chrono::seconds(30);
   const auto is_lapsed = [&](const Busy& busy) {
     return busy.locked_until != Instant() && busy.locked_until <= now &&
@@ -156,7 +156,8 @@ void Promises::sweep(Instant now) {
   for (const Busy& busy : busy_) {
     if (is_lapsed(busy) || is_old(busy)) due.push_back(busy.key);
   }
-  std::ranges::sort(due);  // which of two keys a slot remembers must not depend on their places
+  // Which of two keys a slot remembers must not depend on their places in `busy_`.
+  std::ranges::sort(due);
   for (const KeyId key : due) {
     Busy& busy = *find(key);
     if (is_lapsed(busy)) busy.locked_until = {};
@@ -178,7 +179,7 @@ const Promises::Busy* Promises::find(KeyId key) const {
   return at != kNone ? &busy_[at] : nullptr;
 }
 
-// All entries are in use.
+// Adds a free entry. REQUIRES: all entries are in use.
 void Promises::grow() {
   if (busy_.size() > 2 * std::max(slot_count_, heads_.size())) {
     heads_.assign(4 * busy_.size() + 1, kNone);

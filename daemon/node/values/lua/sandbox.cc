@@ -8,14 +8,16 @@
 namespace torc::node::lua {
 namespace {
 
-constexpr int kInstructionsPerLook = 1000;
-// With larger blocks there are fewer: each instruction could go through one.
-constexpr size_t kBytesPerLook = 16 << 20;
+constexpr int kInstructionsPerCheck = 1000;
+// The limits are checked more often once there are large blocks, since each instruction could go
+// through a whole block.
+constexpr size_t kBytesPerCheck = 16 << 20;
 constexpr uint64_t kNsPerWork = 20;
-constexpr uint64_t kWorkPerTiming = 20'000;  // of the libraries
+constexpr uint64_t kWorkPerTiming = 20'000;  // The time is read after so much charged work.
 constexpr uint64_t kWorkOfAllocation = 8;
 constexpr uint64_t kScriptNsMax = 5'000'000'000;
-constexpr uint64_t kNsPerKey = 20'000;  // on top of that: to reach a key takes longer than in Redis
+// A script gets this much more time for each key, since reaching a key takes longer than in Redis.
+constexpr uint64_t kNsPerKey = 20'000;
 constexpr uint64_t kNsOfTurn = 10'000'000;
 
 constexpr const char* kTooLong =
@@ -39,11 +41,11 @@ Sandbox::Sandbox(Snapshot& snapshot, uint64_t& work, uint64_t work_max, uint64_t
       owner_(owner),
       bytes_(std::max(snapshot.bytes(), image.size())),
       state_(snapshot.open(allocate, this, image)) {
-  work_ += kInstructionsPerLook;  // those behind the last look
-  lua_sethook(state_, look, LUA_MASKCOUNT, kInstructionsPerLook);
+  work_ += kInstructionsPerCheck;  // The instructions after the last check are charged in advance.
+  lua_sethook(state_, check_limits, LUA_MASKCOUNT, kInstructionsPerCheck);
 }
 
-void Sandbox::look(lua_State* state, lua_Debug* /*where*/) {
+void Sandbox::check_limits(lua_State* state, lua_Debug* /*where*/) {
   Sandbox& self = of(state);
   const auto instructions = static_cast<uint64_t>(lua_gethookcount(state));
   self.work_ += instructions;
@@ -77,12 +79,12 @@ bool Sandbox::may_go_on() {
 bool Sandbox::has_room_for(size_t lua_bytes, size_t outside_bytes) const {
   if (lua_bytes > kMemoryBytesMax) return false;
   if (waiter_ == nullptr) return true;
-  waiter_->footprint.script_bytes = lua_bytes + held_bytes_;
+  waiter_->footprint.script_bytes = lua_bytes + buffer_bytes_;
   return waiter_->await_room(outside_bytes);
 }
 
-void Sandbox::hold(size_t bytes) {
-  held_bytes_ = bytes;
+void Sandbox::reserve_buffers(size_t bytes) {
+  buffer_bytes_ = bytes;
   reserve(0, 0);
 }
 
@@ -91,7 +93,8 @@ void Sandbox::reserve(size_t lua_bytes, size_t outside_bytes) {
 }
 
 Sandbox::~Sandbox() {
-  // One that has used all its time is the last of its batch, but leaves work to its transaction.
+  // A script that has used all its time is the last one of its batch, but must leave some work for
+  // the rest of its transaction.
   static_assert(2 * kWorkMax < kAllWorkMax);
   if (is_timed() && first_timing_)
     work_ = std::min(work_, first_timing_->work + kWorkMax + ns_ / (kScriptNsMax / kWorkMax));
@@ -115,9 +118,9 @@ void* Sandbox::allocate(void* sandbox, void* block, size_t before, size_t after)
       if (!self.shielded_input_) return nullptr;
       std::ranges::fill(std::exchange(*self.shielded_input_, {}), '\0');
     }
-    if (const auto count = static_cast<int>(std::max<size_t>(kBytesPerLook / after, 16));
+    if (const auto count = static_cast<int>(std::max<size_t>(kBytesPerCheck / after, 16));
         count < lua_gethookcount(self.state_)) {
-      lua_sethook(self.state_, look, LUA_MASKCOUNT, count);
+      lua_sethook(self.state_, check_limits, LUA_MASKCOUNT, count);
     }
   }
   self.bytes_ += after - before;
@@ -125,7 +128,7 @@ void* Sandbox::allocate(void* sandbox, void* block, size_t before, size_t after)
 }
 
 void Sandbox::charge(uint64_t work) {
-  // No clock could stop it once it has begun.
+  // Such work is refused in advance, since no clock could stop it once it has begun.
   if (work > kAllWorkMax && is_timed()) end_at_limit(kOutOfTime);
   work_ += work;
   counted_work_ += work;

@@ -25,7 +25,7 @@ StoredCollection::StoredCollection(Call& call, size_t word, ValueType type)
 void StoredCollection::expect_reply(Range range, bool are_whole) {
   constexpr uint64_t kFrameBytesMin = 6;
   if (!map_ || range.size() == 0) return;
-  // More than fit in any reply, and so few that nothing overflows.
+  // The count is capped at a number that fits no reply, but is small enough that nothing overflows.
   const uint64_t count = std::min<uint64_t>(range.size(), kListingBytesMax);
   const uint64_t content =
       tree::content_bytes(type_, map_->size(), map_->key_bytes(), map_->value_bytes());
@@ -127,7 +127,7 @@ void StoredCollection::read_range(size_t count, const Read& read) {
 std::span<const tree::Entry> StoredCollection::entries(Range ranks) {
   if (ranks.size() == 0 || !map_->knows_ranks()) return {};
   if (ranks == last_ranks_) return last_entries_;
-  if (!call_.may_hold(ranks.size())) return {};
+  if (!call_.may_collect(ranks.size())) return {};
   last_ranks_ = ranks;
   last_entries_.clear();
   read_range(ranks.size(),
@@ -175,7 +175,7 @@ StoredCollection::ScanStep StoredCollection::scan_names(const ScanOptions& optio
 bool StoredCollection::prefers_rebuild(size_t removed) const {
   const uint64_t bytes_each = (map_->key_bytes() + map_->value_bytes()) / size_ + 1;
   const auto fit = [&](size_t count, uint64_t bytes_max) {
-    return count <= kHeldElementsMax && count * bytes_each <= bytes_max;
+    return count <= kCollectedElementsMax && count * bytes_each <= bytes_max;
   };
   const size_t kept = size_ - removed;
   return kept < removed && (fit(kept, kMadeBytesMax) || !fit(removed, kRangeBytesMax));

@@ -1,4 +1,4 @@
-#include "daemon/node/owners/stand_ins.h"
+#include "daemon/node/owners/handoff_sender.h"
 
 #include <algorithm>
 #include <utility>
@@ -6,17 +6,18 @@
 namespace torc::node {
 namespace {
 
-// A new member that is cut off for a minute is dropped, with all that it keeps.
+// A joining member that is cut off for a minute is dropped from the cluster, with all the writes
+// that it keeps.
 bool may_be_dropped(const ClusterView& view, NodeId member) {
   return view.topology().find(member)->role() == pb::JOINING;
 }
 
 }  // namespace
 
-std::vector<NodeId> StandIns::members_of(const pb::TopologyBody& topology,
-                                         uint32_t partition) const {
+std::vector<NodeId> HandoffSender::members_of(const pb::TopologyBody& topology,
+                                              uint32_t partition) const {
   std::vector<NodeId> members;
-  // No purge waits for the writes that a member keeps while it is out.
+  // A member that is out is no fallback, since purges do not wait for the writes that it keeps.
   for (const pb::TopologyMember& member : topology.members()) {
     if (membership::takes_data(member)) members.push_back({member.id()});
   }
@@ -26,7 +27,7 @@ std::vector<NodeId> StandIns::members_of(const pb::TopologyBody& topology,
   return members;
 }
 
-std::vector<NodeId> StandIns::for_partition(uint32_t partition) const {
+std::vector<NodeId> HandoffSender::fallbacks_for(uint32_t partition) const {
   const ClusterView& view = *cluster_.view;
   std::vector<NodeId> members = members_of(view.topology().body(), partition);
   std::erase_if(members, [&](NodeId id) {
@@ -36,9 +37,9 @@ std::vector<NodeId> StandIns::for_partition(uint32_t partition) const {
   return members;
 }
 
-void StandIns::relay(RequestId id, pb::KeptWrite write) {
+void HandoffSender::relay(RequestId id, pb::KeptWrite write) {
   const ClusterView& view = *cluster_.view;
-  // The view of a daemon that has left stays behind.
+  // The view of a daemon that has left is out of date, so its dismissal tells the members.
   const pb::TopologyBody& newest =
       (cluster_.dismissal != nullptr ? *cluster_.dismissal : view.topology()).body();
   std::vector<NodeId> members = members_of(newest, view.partition_of(write.key()));
@@ -50,7 +51,7 @@ void StandIns::relay(RequestId id, pb::KeptWrite write) {
         membership::majority_of(owners)});
 }
 
-void StandIns::await_majority(RoundId id, const Round& round, pb::KeptWrite write) {
+void HandoffSender::await_majority(RoundId id, const Round& round, pb::KeptWrite write) {
   const Quorum majority = round.majority();
   if (!majority.is_met_by(round.possible()) || runtime_.is_large(write.record().size()) ||
       awaited_.size() == kAwaitedMax) {
@@ -62,7 +63,7 @@ void StandIns::await_majority(RoundId id, const Round& round, pb::KeptWrite writ
                   runtime_.deadlines.set(runtime_.now.at + kMajorityWait, *this, kAwaitedBit | id)};
 }
 
-void StandIns::on_stored(RoundId id, NodeId owner) {
+void HandoffSender::on_stored(RoundId id, NodeId owner) {
   const auto at = awaited_.find(id);
   if (at == awaited_.end()) return;
   Awaited& awaited = at->second;
@@ -74,7 +75,7 @@ void StandIns::on_stored(RoundId id, NodeId owner) {
   awaited_.erase(at);
 }
 
-void StandIns::keep_once(pb::KeptWrite write) {
+void HandoffSender::keep_once(pb::KeptWrite write) {
   const ClusterView& view = *cluster_.view;
   std::vector<NodeId> members = members_of(view.topology().body(), write.partition());
   if (!membership::is_dataless(*cluster_.named_in_topology(cluster_.self))) {
@@ -87,18 +88,18 @@ void StandIns::keep_once(pb::KeptWrite write) {
         1});
 }
 
-void StandIns::keep(Order order) {
+void HandoffSender::keep(Order order) {
   order.write.set_operation(++last_id_);
   Running& running = running_[last_id_] = {std::move(order)};
   running.timer = runtime_.deadlines.set(runtime_.now.at + kResendAfter, *this, last_id_);
   ask(running, running.order.needed);
 }
 
-void StandIns::ask(Running& running, size_t more) {
+void HandoffSender::ask(Running& running, size_t more) {
   const std::vector<NodeId>& members = running.order.members;
   for (size_t left = members.size(); more > 0 && left > 0; --left) {
     const NodeId member = members[running.asked++ % members.size()];
-    if (running.holders.contains(member) || running.full.contains(member)) continue;
+    if (running.kept_by.contains(member) || running.full.contains(member)) continue;
     pb::Envelope message;
     *message.mutable_handoff() = running.order.write;
     runtime_.send_to(member, cluster_.address_of(member), Channel::kStream, message);
@@ -106,18 +107,18 @@ void StandIns::ask(Running& running, size_t more) {
   }
 }
 
-void StandIns::on_reply(const pb::Envelope& message) {
+void HandoffSender::on_reply(const pb::Envelope& message) {
   const pb::KeptReply& reply = message.handoff_reply();
   const auto at = running_.find(reply.operation());
   const NodeId from{message.from()};
   if (at == running_.end() || !contains(at->second.order.members, from)) return;
   Running& running = at->second;
   Order& order = running.order;
-  if (reply.status() == pb::OK) running.holders.insert(from);
+  if (reply.status() == pb::OK) running.kept_by.insert(from);
   if (reply.status() == pb::DISK_FULL) running.full.insert(from);
-  if (running.holders.size() >= order.needed) {
+  if (running.kept_by.size() >= order.needed) {
     for (const NodeId member : order.members) {
-      if (!running.holders.contains(member)) continue;
+      if (!running.kept_by.contains(member)) continue;
       order.reply.kept_by += (order.reply.kept_by.empty() ? "" : " ") + cluster_.name_of(member);
     }
     end(at->first, std::move(order.reply));
@@ -128,7 +129,7 @@ void StandIns::on_reply(const pb::Envelope& message) {
   }
 }
 
-void StandIns::on_deadline(uint64_t cookie) {
+void HandoffSender::on_deadline(uint64_t cookie) {
   if ((cookie & kAwaitedBit) != 0)
     return keep_once(std::move(awaited_.extract(cookie & ~kAwaitedBit).mapped().write));
   Running& running = running_.at(cookie);
@@ -136,14 +137,15 @@ void StandIns::on_deadline(uint64_t cookie) {
     return end(cookie,
                ErrorReply{ErrorReply::kTimeout, "outcome unknown: too few members keep the write"});
   }
-  // A member keeps each copy that it is sent, so it gets a second one late.
+  // A member keeps every copy that it is sent, so the request is repeated to the same member only
+  // after a longer delay.
   const Duration delay = kResendAfter * (running.asked < running.order.members.size() ? 1 : 4);
   running.timer = runtime_.deadlines.set(std::min(runtime_.now.at + delay, running.order.deadline),
                                          *this, cookie);
-  ask(running, running.order.needed - running.holders.size());
+  ask(running, running.order.needed - running.kept_by.size());
 }
 
-void StandIns::end(uint64_t operation, Reply reply) {
+void HandoffSender::end(uint64_t operation, Reply reply) {
   const Running ended = std::move(running_.extract(operation).mapped());
   runtime_.deadlines.cancel(ended.timer);
   if (ended.order.id) runtime_.answer(*ended.order.id, std::move(reply), ended.order.deadline);
