@@ -47,17 +47,17 @@ def opens_failed_transaction(call):
     return call.name == "MULTI" and len(call.words) > 1
 
 
-@known("A write that changes nothing, such as `DEL` of a missing key, can end a `WATCH`: `EXEC` then answers null.")
+@known("A write that changes nothing, such as `DEL` of a missing key, can count as a change for `WATCH`, so that `EXEC` returns null.")
 def may_end_watch(written_keys, watched_keys):
     return not written_keys.isdisjoint(watched_keys)
 
 
-@known("`XSETID` takes an id below the highest deleted one, as dumps need.")
+@known("`XSETID` accepts an id below the highest deleted one, because importing a dump needs that.")
 def is_refused_by_valkey_alone(wanted):
     return wanted.is_error(b"ERR The ID specified in XSETID is smaller than current max_deleted")
 
 
-@known("A negative offset in the `LIMIT` of a sorted set always leaves nothing, and `LSET` takes no index beyond the list.")
+@known("A negative offset in the `LIMIT` of a sorted set always gives an empty result, and `LSET` refuses every index beyond the list.")
 def _meets_fault_of_valkey(call):
     if call.name == "LSET":
         return abs(call.integer_at(2) or 0) >= 2**31
@@ -69,7 +69,7 @@ def may_write_in_redis_alone(call):
     return (call.name == "PFCOUNT" and len(call.words) == 2) or (call.name == "PFADD" and len(call.words) > 5)
 
 
-@known("A score of -0 becomes 0. One with 16 digits or more, or from `ZSCAN`, may be the same number in other digits.")
+@known("A score of -0 becomes 0. A score with 16 digits or more, or in a reply of `ZSCAN`, may be printed differently, but is the same number.")
 def with_torcs_scores(call, wanted, got):
     has_scores = call.name in _GIVE_SCORES or call.has_option("WITHSCORES", "WITHSCORE") or (call.name == "ZADD" and call.has_option("INCR"))
     if not has_scores:
@@ -87,7 +87,7 @@ def is_same_score(call, wanted, got):
     return are_numbers and (len(wanted) >= 16 or call.name == "ZSCAN") and float(wanted) == float(got)
 
 
-@known("The errors for an unknown subcommand, a command that scripts do not have, and a stream's last id have other words.")
+@known("The errors for an unknown subcommand, a command that scripts cannot call, and a stream's last id are worded differently.")
 def has_other_words(wanted, got):
     return ((wanted.is_error(b"ERR unknown subcommand") and got.is_error(wanted.value.partition(b". Try")[0]))
             or (wanted.is_error(b"ERR Elements are too large") and got.is_error(b"ERR The ID specified in XADD"))
@@ -99,12 +99,12 @@ def is_refused_in_scripts(call):
 
 
 @known("`XINFO STREAM` has 0 for `radix-tree-keys` and `radix-tree-nodes`.")
-@known("A consumer has one time: when it was created, or last got entries. `idle` and `inactive` both count from it.")
+@known("`idle` and `inactive` of a consumer are equal. Both count from when it was created or last got entries.")
 def without_radix_tree(reply):
     return _with_zero_behind(reply, (b"radix-tree-keys", b"radix-tree-nodes", b"idle", b"inactive", b"seen-time", b"active-time"))
 
 
-@known(r"Errors write the bytes of a group's or member's name that are not printable ASCII as `\xff`.")
+@known(r"Error messages escape the bytes of a group's or member's name that are not printable ASCII, as in `\xff`.")
 def with_escaped_names(call, wanted):
     if wanted.is_error(b"ERR member z ") and "z\x00z" in call.words:  # Valkey ends the name at its zero
         wanted = Reply(wanted.kind, wanted.value.replace(b"z", b"z\x00z"))
@@ -113,7 +113,7 @@ def with_escaped_names(call, wanted):
     return Reply(wanted.kind, re.sub(rb"[^ -~]", lambda match: b"\\x%02x" % match[0][0], wanted.value))
 
 
-@known("A script may meet the keys of a table in another order, also those of a reply after `redis.setresp(3)`.")
+@known("A script may iterate over a Lua table in another order, including a reply after `redis.setresp(3)`.")
 def with_sorted_maps(call, reply):
     if not call.has_lua_maps:
         return reply
@@ -124,12 +124,12 @@ def with_sorted_maps(call, reply):
     return _sorted(reply, 2) if call.name in ("XREAD", "XREADGROUP") else reply
 
 
-@known("`SORT` with `BY` and `ALPHA` may put elements of equal weight in another order, and so may `BY nosort` those of a set.")
+@known("`SORT` with `BY` and `ALPHA` may order elements of equal weight differently, and `BY nosort` may order the members of a set differently.")
 def _has_open_order(call):
     return call.name in ("SORT", "SORT_RO") and call.has_option("BY") and (call.has_option("ALPHA") or ":set" in call.words[1])
 
 
-@known("A geo search may order otherwise without `ASC`, `DESC` or `COUNT`, and at equal distances. `ANY` picks other members.")
+@known("A geo search may order its results differently at equal distances, or without `ASC`, `DESC` or `COUNT`. `ANY` picks other members.")
 def is_geo_search(call):
     return call.name.startswith(("GEOSEARCH", "GEORADIUS"))
 
@@ -150,7 +150,7 @@ def _stores_any_places(call):
     return is_geo_search(call) and call.has_option("ANY") and (call.name == "GEOSEARCHSTORE" or call.has_option("STORE", "STOREDIST"))
 
 
-@known("`OBJECT ENCODING` has Valkey's names, but tells whether torc stores a value as small or as large. `IDLETIME` is always 0.")
+@known("`OBJECT ENCODING` uses Valkey's names, but they only tell whether torc stores the value as a small or a large one. `IDLETIME` is always 0.")
 def is_same_object(call, wanted, got):
     if call.name != "OBJECT" or wanted.kind != got.kind:
         return False
@@ -162,7 +162,7 @@ def is_same_object(call, wanted, got):
 
 
 # scripts.txt has no script that does.
-known("A script may change its own copy of the libraries, which no other script sees.")
+known("A script may change its own copy of the Lua libraries. No other script sees the change.")
 
 
 def is_left_out(call):
