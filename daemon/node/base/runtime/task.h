@@ -23,7 +23,8 @@ struct TaskResult<void> {
   void take() {}
 };
 
-// It begins when it is awaited, or started.
+// A Task begins when it is awaited, or started. Keep a condition with co_await to two operands:
+// in `a && co_await b() && c`, GCC 16.2 runs b() even if `a` is false.
 template <typename T = void>
 class [[nodiscard]] Task {
  public:
