@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "daemon/input/command_limit.h"
 #include "daemon/node/base/interface/request.h"
 #include "daemon/node/base/interface/slot_masters.h"
 #include "daemon/resp/budget.h"
@@ -25,8 +26,8 @@ namespace torc::resp {
 struct SessionLimits {
   size_t inline_bytes_max = 64 * 1024;
   size_t arguments_max = 1024 * 1024;
-  size_t command_bytes_max = 64 * 1024 * 1024;  // all arguments of one command
-  size_t pipeline_max = 1024;                   // commands running; reading pauses at this many
+  size_t command_bytes_max = input::kCommandBytesMax;
+  size_t pipeline_max = 1024;  // commands running; reading pauses at this many
   // Or while its small requests measure so much, or its unsent answers with the large values that
   // are being read. One always is.
   size_t pause_bytes = 1024 * 1024;
