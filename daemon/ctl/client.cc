@@ -363,6 +363,16 @@ std::string_view text_of(const redisReply& reply) {
   return reply.str == nullptr ? std::string_view() : std::string_view(reply.str, reply.len);
 }
 
+const redisReply* first_error(std::span<const Reply> replies) {
+  for (const Reply& reply : replies) {
+    if (reply->type == REDIS_REPLY_ERROR) return reply.get();
+    for (const redisReply* const part : parts_of(*reply)) {
+      if (part->type == REDIS_REPLY_ERROR) return part;
+    }
+  }
+  return nullptr;
+}
+
 bool is_transient(const redisReply& reply) {
   const std::string_view words = text_of(reply);
   return reply.type == REDIS_REPLY_ERROR &&

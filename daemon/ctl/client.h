@@ -138,6 +138,9 @@ inline std::span<redisReply* const> parts_of(const redisReply& reply) {
   return {reply.element, reply.elements};
 }
 
+// Returns the first error among the answers, or inside one such as that of EXEC; else null.
+const redisReply* first_error(std::span<const Reply> replies);
+
 // Whether this is an error that may be gone a little later. Commands that take long, such as export
 // and restore, then try so often, with this delay.
 bool is_transient(const redisReply& reply);

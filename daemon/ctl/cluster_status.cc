@@ -114,14 +114,18 @@ std::expected<long long, std::string> ExpiryLead::lead_ms() {
   return lead_ms_.emplace(std::max(lead.value_or(0), 0LL));  // Redis has none
 }
 
+std::optional<long long> time_ms_in(const redisReply& time) {
+  if (time.elements != 2) return std::nullopt;
+  const auto seconds = input::to_number<long long>(text_of(*time.element[0]));
+  const auto micros = input::to_number<long long>(text_of(*time.element[1]));
+  if (!seconds || !micros) return std::nullopt;
+  return *seconds * 1000 + *micros / 1000;
+}
+
 std::expected<long long, std::string> fetch_time_ms(Client& client) {
   const auto time = client.ask({"TIME"});
   if (!time) return std::unexpected(time.error());
-  if ((*time)->type == REDIS_REPLY_ARRAY && (*time)->elements == 2) {
-    const auto seconds = input::to_number<long long>(text_of(*(*time)->element[0]));
-    const auto micros = input::to_number<long long>(text_of(*(*time)->element[1]));
-    if (seconds && micros) return *seconds * 1000 + *micros / 1000;
-  }
+  if (const auto ms = time_ms_in(**time)) return *ms;
   return std::unexpected("the answer to TIME is not understood");
 }
 

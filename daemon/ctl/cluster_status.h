@@ -52,6 +52,8 @@ class ExpiryLead {
 // A line that says that this lead is taken off, and what to do if that is wrong. Empty for no lead.
 std::string lead_warning(uint64_t lead_ms, const std::string& remedy);
 
+// Reads an answer to TIME as ms since the Unix epoch. Returns nullopt for any other answer.
+std::optional<long long> time_ms_in(const redisReply& time);
 // The cluster's time since the Unix epoch. Waits 5 s at each daemon that does not know it.
 std::expected<long long, std::string> fetch_time_ms(Client& client);
 

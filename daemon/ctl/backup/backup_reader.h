@@ -3,6 +3,7 @@
 // one part of the tool that reads stores. Changes nothing.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <expected>
 #include <functional>
@@ -20,6 +21,11 @@
 #include "storage/types/collection.h"
 
 namespace torc::ctl {
+
+// Takes the lead off an expiry. 0 stands for never, so it stays 0, and no other expiry becomes 0.
+inline uint64_t without_lead(uint64_t at_ms, uint64_t lead_ms) {
+  return at_ms == 0 ? 0 : at_ms - std::min(at_ms - 1, lead_ms);
+}
 
 struct BackupKey {
   std::string_view key;

@@ -1,6 +1,5 @@
 #include "daemon/ctl/backup/stored_keys.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "daemon/node/base/proto/steps.pb.h"
@@ -42,8 +41,7 @@ StoredKeys::Outcome StoredKeys::add(std::string_view key, const storage::RecordV
   if (!causal) return std::unexpected(causal.error().message());
   BackupKey found{
       .key = storage::plain_name(key), .is_causal = true, .database = storage::database_of(key)};
-  if (const uint64_t at_ms = record.expires_at(); at_ms != 0)
-    found.gone_at_ms = found.expires_at_ms = at_ms - std::min(at_ms - 1, lead_ms_);
+  found.gone_at_ms = found.expires_at_ms = without_lead(record.expires_at(), lead_ms_);
   for (auto& sibling : causal->current()) found.values.push_back(std::move(sibling.value));
   return visitor_(found);
 }
@@ -60,9 +58,6 @@ StoredKeys::Outcome StoredKeys::visit(std::string_view key, const storage::Recor
                                       uint32_t partition) {
   if (!storage::is_root(record.value) && !storage::is_well_formed(record.type, record.value))
     return std::unexpected("a stored collection is malformed");
-  const auto by_clocks = [this](uint64_t ms) {
-    return ms == 0 ? 0 : ms - std::min(ms - 1, lead_ms_);
-  };
   // A short string in pages takes one command, as any other.
   std::optional<std::string> flat;
   if (record.type == storage::ValueType::kPagedString) {
@@ -73,12 +68,12 @@ StoredKeys::Outcome StoredKeys::visit(std::string_view key, const storage::Recor
   const storage::ValueType type = flat ? storage::ValueType::kString : record.type;
   return visitor_({.key = storage::plain_name(key),
                    .values = {flat ? *std::move(flat) : std::string(record.value)},
-                   .expires_at_ms = by_clocks(storage::key_expiry_of(record)),
+                   .expires_at_ms = without_lead(storage::key_expiry_of(record), lead_ms_),
                    .type = type,
                    .partition = partition,
                    .stores = stores_,
                    .database = storage::database_of(key),
-                   .gone_at_ms = by_clocks(record.expires_at()),
+                   .gone_at_ms = without_lead(record.expires_at(), lead_ms_),
                    .lead_ms = lead_ms_});
 }
 

@@ -1,6 +1,5 @@
 #include "daemon/ctl/backup/stored_pieces.h"
 
-#include <algorithm>
 #include <functional>
 #include <optional>
 #include <string>
@@ -88,8 +87,7 @@ Outcome give_stored(const BackupKey& key, const KeySink& sink) {
   };
   const auto give_fields = [&](Words elements, std::span<const uint64_t> expiries) {
     std::vector<uint64_t> by_clocks;
-    for (const uint64_t ms : expiries)
-      by_clocks.push_back(ms == 0 ? 0 : ms - std::min(ms - 1, key.lead_ms));
+    for (const uint64_t ms : expiries) by_clocks.push_back(without_lead(ms, key.lead_ms));
     return end_batch(cutter.add_elements(elements, by_clocks));
   };
   StoredStream stream(key.key, cutter, end_batch);

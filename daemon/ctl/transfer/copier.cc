@@ -7,15 +7,10 @@
 #include <utility>
 
 #include "daemon/ctl/cluster_status.h"
+#include "daemon/input/command_limit.h"
 #include "storage/types/collection.h"
 
 namespace torc::ctl {
-namespace {
-
-// At a longer command a daemon closes the connection, and so gives no answer that can be skipped.
-constexpr size_t kDaemonCommandBytesMax = 64 << 20;
-
-}  // namespace
 
 Outcome Copier::copy(const Source& source) {
   const Outcome read = source([this](KeyPiece piece) { return add(std::move(piece)); });
@@ -76,7 +71,8 @@ Verdict Copier::verdict_before(const KeyPiece& piece, size_t bytes) {
                                           longest, storage::kValueBytesMax)};
     }
   }
-  if (bytes <= kDaemonCommandBytesMax) return verdict;
+  // At a longer command a daemon closes the connection, and so gives no answer that can be skipped.
+  if (bytes <= input::kCommandBytesMax) return verdict;
   return {Fate::kRefused, std::format("TOOBIG the command has {} bytes", bytes)};
 }
 

@@ -5,7 +5,7 @@
 #include <span>
 #include <utility>
 
-#include "daemon/input/number.h"
+#include "daemon/ctl/cluster_status.h"
 
 namespace torc::ctl {
 namespace {
@@ -26,14 +26,9 @@ std::vector<WordViews> commands_for_expiry(std::string_view key) {
 }
 
 std::expected<long long, std::string> ms_of_time(const redisReply& time) {
-  if (time.elements != 2) {
-    return std::unexpected("before Redis 7, keys with a lifetime need TIME (the right +time): " +
-                           std::string(text_of(time)));
-  }
-  const auto part = [&time](size_t i) {
-    return input::to_number<long long>(text_of(*time.element[i])).value_or(0);
-  };
-  return part(0) * 1000 + part(1) / 1000;
+  if (const auto ms = time_ms_in(time)) return *ms;
+  return std::unexpected("before Redis 7, keys with a lifetime need TIME (the right +time): " +
+                         std::string(text_of(time)));
 }
 
 std::expected<ExpiryRange, std::string> expiry_in(std::span<const Reply> replies) {

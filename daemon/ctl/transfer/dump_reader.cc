@@ -9,6 +9,7 @@
 #include "daemon/ctl/command_reader.h"
 #include "daemon/input/number.h"
 #include "daemon/input/text.h"
+#include "storage/types/paged_string.h"
 
 namespace torc::ctl {
 namespace {
@@ -67,7 +68,7 @@ std::string flaw_of_add(const InputCommand& command, const CollectionType& type)
 
 // An error inside EXEC would not undo the DEL before it, and no bytes would leave no key.
 std::string flaw_of_part(const Words& words) {
-  constexpr size_t kBytesMax = 512 << 20;  // as in Redis
+  using storage::paged_string::kBytesMax;
   if (words.size() != 4 || words[3].empty())
     return "SETRANGE is taken with a key, an offset and some bytes";
   const auto offset = input::to_number<size_t>(words[2]);

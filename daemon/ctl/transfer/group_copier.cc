@@ -13,11 +13,6 @@ namespace {
 constexpr size_t kStreamsAtOnce = 250;
 constexpr size_t kGroupCommandsAtOnce = 1000;
 
-bool has_error(const redisReply& reply) {
-  const auto is_error = [](const redisReply* one) { return one->type == REDIS_REPLY_ERROR; };
-  return is_error(&reply) || std::ranges::any_of(parts_of(reply), is_error);
-}
-
 // Runs the commands of each key in transactions, which a daemon stores with one write each. Returns
 // the keys for which any may have failed.
 Words run_by_key(Client& client, const std::map<std::string, std::vector<Words>>& changes) {
@@ -27,7 +22,7 @@ Words run_by_key(Client& client, const std::map<std::string, std::vector<Words>>
   const auto send = [&] {
     const auto replies = client.run_all(pipeline);
     for (size_t i = 0; i < keys.size(); ++i) {
-      if (!replies || has_error(*(*replies)[i])) failed.insert(keys[i]);
+      if (!replies || first_error(std::span(*replies).subspan(i, 1)) != nullptr) failed.insert(keys[i]);
     }
     pipeline.clear();
     keys.clear();

@@ -21,17 +21,6 @@ constexpr std::string_view kReceipt = "renamed";
 // A receipt outlasts the tries of a rename, and ends by itself if it could not be deleted.
 constexpr std::string_view kReceiptSeconds = "3600";
 
-// Returns the first error among the answers for one key, or inside that of EXEC; else null.
-const redisReply* first_error(std::span<const Reply> replies) {
-  for (const Reply& reply : replies) {
-    if (reply->type == REDIS_REPLY_ERROR) return reply.get();
-    for (const redisReply* const part : parts_of(*reply)) {
-      if (part->type == REDIS_REPLY_ERROR) return part;
-    }
-  }
-  return nullptr;
-}
-
 Verdict verdict_of(const redisReply& error) {
   const std::string why(text_of(error));
   const std::string code = why.substr(0, why.find(' '));

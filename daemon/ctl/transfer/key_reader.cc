@@ -100,9 +100,8 @@ bool take_fields(std::string_view dumped, KeyContent& content) {
   return rdb::read_value(input, code, add, unused).empty() && !input.failed();
 }
 
+// REQUIRES: neither answer is an error.
 void take_value(const redisReply& value, const redisReply& expiry, KeyContent& content) {
-  if (value.type == REDIS_REPLY_ERROR) return take_error(text_of(value), content);
-  if (expiry.type == REDIS_REPLY_ERROR) return take_error(text_of(expiry), content);
   if (expiry.type != REDIS_REPLY_INTEGER) return fail_key(content, kNotUnderstood);
   if (content.type == "hash" && value.type != REDIS_REPLY_ARRAY) {
     content.state = KeyState::kOtherType;
@@ -322,9 +321,8 @@ std::expected<PagesEnd, std::string> KeyReader::read_string(std::string_view key
         dialect_.ask({WordViews{"STRLEN", key}, WordViews{"GETRANGE", key, first, last},
                       WordViews{"BITPOS", key, "1", behind}, WordViews{"PEXPIRETIME", key}});
     if (!replies) return std::unexpected(replies.error());
-    for (const Reply& reply : *replies) {
-      if (reply->type == REDIS_REPLY_ERROR) return PagesEnd{.error = std::string(text_of(*reply))};
-    }
+    if (const redisReply* const error = first_error(*replies))
+      return PagesEnd{.error = std::string(text_of(*error))};
     const auto length = static_cast<size_t>((*replies)[0]->integer);
     size = size.value_or(length);
     const std::string_view bytes = text_of(*(*replies)[1]).substr(0, *size - at);
@@ -369,9 +367,8 @@ std::expected<PagesEnd, std::string> KeyReader::read_pages(KeyContent& content,
     if (!replies) return std::unexpected(replies.error());
     const redisReply& page = *replies->front();
     if (size.shrinks_for(page)) continue;
-    for (const Reply& reply : *replies) {
-      if (reply->type == REDIS_REPLY_ERROR) return PagesEnd{.error = std::string(text_of(*reply))};
-    }
+    if (const redisReply* const error = first_error(*replies))
+      return PagesEnd{.error = std::string(text_of(*error))};
     at = take_page(page, at, size.count(), content);
     if (at.empty()) return PagesEnd{.error = kNotUnderstood};
     Outcome done = check_elements({&content});
@@ -433,9 +430,8 @@ KeyReader::Commands KeyReader::commands_for(const KeyContent& content) const {
 
 void KeyReader::take(std::span<const Reply> replies, KeyContent& content) const {
   // The first error, since EXEC only says that a command before it was refused.
-  for (const Reply& reply : replies) {
-    if (reply->type == REDIS_REPLY_ERROR) return take_error(text_of(*reply), content);
-  }
+  if (const redisReply* const error = first_error(replies))
+    return take_error(text_of(*error), content);
   const redisReply& last = *replies.back();
   content.elements.clear();
   content.expiries.clear();

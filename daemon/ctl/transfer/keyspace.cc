@@ -11,6 +11,7 @@
 #include "daemon/ctl/top_text.h"
 #include "daemon/ctl/transfer/redis_commands.h"
 #include "daemon/input/number.h"
+#include "storage/keys/databases.h"
 
 namespace torc::ctl {
 namespace {
@@ -18,7 +19,6 @@ namespace {
 constexpr std::string_view kScanCount = "500";  // a Redis serves nobody else meanwhile
 // Many, since they may be of sixteen databases, and are read and written by database.
 constexpr std::string_view kDaemonScanCount = "10000";
-constexpr uint32_t kDaemonDatabases = 16;
 constexpr const char* kCutOffReplica = "this Redis is a replica that is cut off from its master";
 
 bool is_cut_off(std::string_view info) {
@@ -261,7 +261,7 @@ std::expected<std::set<uint32_t>, std::string> Keyspace::databases_of(const Word
   Client& client = *clients_.front();
   WordViews question = {"EXISTS"};
   question.append_range(keys);
-  for (uint32_t database = 0; database < kDaemonDatabases; ++database) {
+  for (uint32_t database = 0; database < storage::kDatabases; ++database) {
     if (found.contains(database)) continue;
     const Outcome selected = client.select(database);
     if (!selected && selected.error().starts_with("ERR")) break;  // it has no further database
@@ -305,12 +305,9 @@ Outcome Keyspace::refresh() {
     const auto replies = ask_with_retries(
         *client, {WordViews{"INFO", "keyspace"}, WordViews{"INFO", "replication"}});
     if (!replies) return std::unexpected(replies.error());
-    std::string info;
-    for (const Reply& reply : *replies) {
-      if (reply->type == REDIS_REPLY_ERROR)
-        return std::unexpected("--follow needs INFO: " + std::string(text_of(*reply)));
-      info += text_of(*reply);
-    }
+    if (const redisReply* const error = first_error(*replies))
+      return std::unexpected("--follow needs INFO: " + std::string(text_of(*error)));
+    const std::string info = std::string(text_of(*replies->front())).append(text_of(*replies->back()));
     if (is_cut_off(info)) return std::unexpected(kCutOffReplica);
     if (replication_id_in(info) != replication_id_)
       return std::unexpected("this Redis has changed its role or its master");

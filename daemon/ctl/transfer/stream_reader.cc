@@ -122,14 +122,12 @@ class StreamReader {
   }
 
   bool are_answers(const std::vector<Reply>& replies) {
-    for (const Reply& reply : replies) {
-      if (reply->type != REDIS_REPLY_ERROR) continue;
-      const std::string_view error = text_of(*reply);
-      end_.has_changed = error.starts_with("NOGROUP") || error.starts_with("ERR no such key");
-      if (!end_.has_changed) end_.error = error;
-      return false;
-    }
-    return true;
+    const redisReply* const error = first_error(replies);
+    if (error == nullptr) return true;
+    const std::string_view why = text_of(*error);
+    end_.has_changed = why.starts_with("NOGROUP") || why.starts_with("ERR no such key");
+    if (!end_.has_changed) end_.error = why;
+    return false;
   }
 
   bool is_known(const redisReply& info) {
