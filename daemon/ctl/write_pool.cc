@@ -51,7 +51,7 @@ Outcome WritePool::finish() {
 Outcome WritePool::close() {
   Outcome outcome = finish();
   idle_.clear();
-  connections_max_ = kConnectionsMax;
+  connections_max_ = connections_wanted_;
   return outcome;
 }
 

@@ -25,7 +25,8 @@ class WritePool {
 
   // The connections go to the daemon of `client`, which stays free for other commands. If there can
   // be none, jobs run on `client` at once. If a job goes on to another daemon, `client` follows.
-  explicit WritePool(Client& client) : client_(client) {}
+  WritePool(Client& client, size_t connections_max)
+      : client_(client), connections_wanted_(connections_max), connections_max_(connections_max) {}
 
   // May first end an earlier job. If that fails, all are ended, and this one does not run.
   Outcome start(Job job);
@@ -35,8 +36,6 @@ class WritePool {
   Outcome close();
 
  private:
-  static constexpr size_t kConnectionsMax = 3;
-
   struct Running {
     std::unique_ptr<Client> client;
     std::string address;  // at its start
@@ -46,7 +45,8 @@ class WritePool {
   Outcome end_oldest();
 
   Client& client_;
-  size_t connections_max_ = kConnectionsMax;
+  const size_t connections_wanted_;
+  size_t connections_max_;  // It is lower after a connection has been refused.
   std::vector<std::unique_ptr<Client>> idle_;
   std::deque<Running> running_;
 };

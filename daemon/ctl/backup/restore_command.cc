@@ -36,9 +36,14 @@ Outcome check_empty(Client& client, const std::string& words) {
 
 // Also an empty cluster keeps what it has, since its clients may begin before the restore ends.
 CopyRule rule_of(const RestoreOptions& options) {
-  return {.conflict = options.overwrites ? Conflict::kOverwrite : Conflict::kKeep,
-          .retries = true,
-          .counts_replaced = options.overwrites};
+  CopyRule rule{.conflict = options.overwrites ? Conflict::kOverwrite : Conflict::kKeep,
+                .retries = true,
+                .counts_replaced = options.overwrites};
+  // An empty cluster is not in use yet, so the restore may keep it busy. Its daemons then store
+  // more keys with each sync. Beyond this number of connections they gain nothing.
+  constexpr size_t kConnectionsToEmptyCluster = 16;
+  if (!options.merges && !options.overwrites) rule.connections_max = kConnectionsToEmptyCluster;
+  return rule;
 }
 
 // Gives the keys of a backup to a copier, and tells what has become of them.

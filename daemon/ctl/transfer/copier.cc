@@ -11,6 +11,13 @@
 #include "storage/types/collection.h"
 
 namespace torc::ctl {
+namespace {
+
+size_t hash_of_key(const KeyPiece& piece) {
+  return absl::HashOf(piece.database, piece.key);
+}
+
+}  // namespace
 
 Outcome Copier::copy(const Source& source) {
   const Outcome read = source([this](KeyPiece piece) { return add(std::move(piece)); });
@@ -19,7 +26,7 @@ Outcome Copier::copy(const Source& source) {
 }
 
 Outcome Copier::add(KeyPiece piece) {
-  const size_t name = absl::HashOf(piece.database, piece.key);
+  const size_t name = hash_of_key(piece);
   if (Outcome ordered = await_earlier_writes(piece, name); !ordered) return ordered;
   const size_t bytes = piece.bytes();
   // An error inside EXEC would not undo the DEL, and only a server can judge these.
@@ -50,8 +57,7 @@ Outcome Copier::await_earlier_writes(const KeyPiece& piece, size_t name) {
   const auto same = waiting_keys_.find(name);
   if (same != waiting_keys_.end() && (same->second || piece.depends_on_target()))
     return write_in_order();
-  if (std::ranges::none_of(sent_keys_, [name](auto& keys) { return keys.contains(name); }))
-    return {};
+  if (!sent_keys_.contains(name)) return {};
   Outcome sent = pool_.finish();
   if (!sent) take_group();
   return sent;
@@ -88,13 +94,13 @@ Copier::Group Copier::take_group() {
 }
 
 Outcome Copier::send_group() {
-  sent_keys_.push_back(std::move(waiting_keys_));
+  for (const auto& [name, may_end_late] : waiting_keys_) sent_keys_.insert(name);
   Outcome started =
       pool_.start([this, group = take_group(),
                    staged_bytes = std::exchange(staged_bytes_, 0)](Client& client) mutable {
         const Outcome written = write_group(client, rule_, group, staged_bytes);
         return [this, written, done = std::move(group)] {
-          sent_keys_.pop_front();
+          for (const PieceWrite& write : done) sent_keys_.erase(hash_of_key(write.piece));
           return report(done, written);
         };
       });

@@ -4,9 +4,9 @@
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
+#include <absl/container/flat_hash_set.h>
 
 #include <cstddef>
-#include <deque>
 #include <functional>
 #include <optional>
 #include <string>
@@ -52,12 +52,12 @@ class Copier {
   Tally& tally_;
   Group waiting_;
   GroupKeys waiting_keys_;
-  std::deque<GroupKeys> sent_keys_;  // of the groups in the pool
-  size_t bytes_ = 0;                 // of those that wait
-  size_t staged_bytes_ = 0;          // of the keys that the next group renames
-  Verdict earlier_verdict_;          // of the key whose last piece is still to come
+  absl::flat_hash_set<size_t> sent_keys_;  // the hashes of the keys in the pool
+  size_t bytes_ = 0;                       // of those that wait
+  size_t staged_bytes_ = 0;                // of the keys that the next group renames
+  Verdict earlier_verdict_;                // of the key whose last piece is still to come
   std::optional<bool> is_redis_;
-  WritePool pool_{client_};
+  WritePool pool_{client_, rule_.connections_max};
 };
 
 }  // namespace torc::ctl

@@ -22,7 +22,8 @@ Words run_by_key(Client& client, const std::map<std::string, std::vector<Words>>
   const auto send = [&] {
     const auto replies = client.run_all(pipeline);
     for (size_t i = 0; i < keys.size(); ++i) {
-      if (!replies || first_error(std::span(*replies).subspan(i, 1)) != nullptr) failed.insert(keys[i]);
+      if (!replies || first_error(std::span(*replies).subspan(i, 1)) != nullptr)
+        failed.insert(keys[i]);
     }
     pipeline.clear();
     keys.clear();

@@ -36,6 +36,8 @@ struct CopyRule {
   bool counts_replaced = false;  // This costs a read of each key.
   bool deletes_refused = false;  // No outdated value stays in the place of a refused key.
   bool is_dry_run = false;       // A read tells what the target is known to refuse.
+  // So many groups are written side by side. More would hold up the other clients of the target.
+  size_t connections_max = 3;
 };
 
 // A piece on its way to the target.

@@ -307,7 +307,8 @@ Outcome Keyspace::refresh() {
     if (!replies) return std::unexpected(replies.error());
     if (const redisReply* const error = first_error(*replies))
       return std::unexpected("--follow needs INFO: " + std::string(text_of(*error)));
-    const std::string info = std::string(text_of(*replies->front())).append(text_of(*replies->back()));
+    const std::string info =
+        std::string(text_of(*replies->front())).append(text_of(*replies->back()));
     if (is_cut_off(info)) return std::unexpected(kCutOffReplica);
     if (replication_id_in(info) != replication_id_)
       return std::unexpected("this Redis has changed its role or its master");
