@@ -5,6 +5,9 @@ add_library(torc_test_main OBJECT main.cc)
 torc_unit(torc_test_main)
 target_compile_options(torc_test_main PRIVATE ${options_COLD})
 
+torc_library(torc_source_dir COLD SOURCES source_dir.cc)
+target_compile_definitions(torc_source_dir PRIVATE TORC_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+
 set(test_libraries)
 function(torc_tests folder)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${folder}/*.cc)
@@ -18,7 +21,7 @@ function(torc_tests folder)
   target_compile_definitions(${folder}_cases PRIVATE DOCTEST_CONFIG_SUPER_FAST_ASSERTS)
   target_link_libraries(${folder}_cases PUBLIC ${ARGN} doctest::doctest ${RAPIDCHECK})
   # Each file has a namespace of its own, so any of them can share a unit. All at once would take too much memory.
-  set_target_properties(${folder}_cases PROPERTIES UNITY_BUILD_BATCH_SIZE 42)
+  set_target_properties(${folder}_cases PROPERTIES UNITY_BUILD_BATCH_SIZE 48)
   add_executable(${folder}_tests EXCLUDE_FROM_ALL $<TARGET_OBJECTS:torc_test_main>)
   target_link_libraries(${folder}_tests PRIVATE torc_flags ${folder}_cases)
   set(test_libraries ${test_libraries} ${folder}_cases PARENT_SCOPE)
@@ -51,11 +54,8 @@ torc_unit(agreement_soak WARM)
 target_link_libraries(agreement_soak PRIVATE torc_membership)
 torc_tests(placement torc_placement)
 torc_tests(storage torc_storage torc_rocks torc_rocksdb)
-torc_tests(daemon torc_start torc_ctl)
-# They compare the manual, or the list of rules, with the code.
-set_source_files_properties(daemon/main/config_test.cc daemon/node/base/conditions_test.cc scenarios/rule_list_test.cc
-                            PROPERTIES COMPILE_DEFINITIONS TORC_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
-torc_tests(scenarios torc_resp torc_simulator torc_gossip_simulator torc_ctl)
+torc_tests(daemon torc_start torc_ctl torc_source_dir)
+torc_tests(scenarios torc_resp torc_simulator torc_gossip_simulator torc_ctl torc_source_dir)
 
 add_executable(torc_tests $<TARGET_OBJECTS:torc_test_main>)
 target_link_libraries(torc_tests PRIVATE torc_flags ${test_libraries})

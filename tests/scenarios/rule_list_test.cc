@@ -10,11 +10,12 @@
 #include <vector>
 
 #include "tests/sim/rule_check.h"
+#include "tests/source_dir.h"
 
 namespace torc::sim::rule_list_test {
 namespace {
 
-const std::filesystem::path kSources = TORC_SOURCE_DIR;
+const std::filesystem::path kSources = source_dir();
 
 // Without comments.
 std::vector<std::string> lines_of(const std::filesystem::path& path) {

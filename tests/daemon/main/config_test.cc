@@ -11,6 +11,8 @@
 #include <string>
 #include <vector>
 
+#include "tests/source_dir.h"
+
 namespace torc::config_test {
 namespace {
 
@@ -600,7 +602,7 @@ TEST_CASE("config: the manual has the table of the code") {
              row->str(3) + " |\n";
   }
   std::ostringstream manual;
-  manual << std::ifstream(TORC_SOURCE_DIR "/docs/SETTINGS.md").rdbuf();
+  manual << std::ifstream(source_dir() / "docs/SETTINGS.md").rdbuf();
   CHECK_MESSAGE(manual.str().contains("\n\n" + table + "\n"), "the table must be:\n", table);
 }
 

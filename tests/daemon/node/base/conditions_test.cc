@@ -7,10 +7,7 @@
 #include <sstream>
 
 #include "tests/daemon/node/fake_env.h"
-
-#ifndef TORC_SOURCE_DIR
-#define TORC_SOURCE_DIR "."
-#endif
+#include "tests/source_dir.h"
 
 namespace torc::node::conditions_test {
 namespace {
@@ -29,7 +26,7 @@ std::string manual_table() {
 
 TEST_CASE("conditions: the manual has the table of the code") {
   std::ostringstream manual;
-  manual << std::ifstream(TORC_SOURCE_DIR "/docs/OPERATIONS.md").rdbuf();
+  manual << std::ifstream(source_dir() / "docs/OPERATIONS.md").rdbuf();
   const std::string table = manual_table();
   CHECK_MESSAGE(manual.str().contains("\n\n" + table + "\n"), "the table must be:\n", table);
 }
