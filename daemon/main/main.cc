@@ -27,7 +27,6 @@
 #include "daemon/node/epochs/durable_state.h"
 #include "daemon/shell/event_loop.h"
 #include "daemon/shell/file_plan.h"
-#include "daemon/shell/fmt_instances.h"
 #include "daemon/shell/log.h"
 #include "daemon/shell/lost_store.h"
 #include "daemon/shell/memory_plan.h"

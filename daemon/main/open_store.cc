@@ -12,7 +12,6 @@
 
 #include "daemon/node/epochs/durable_state.h"
 #include "daemon/node/identity/disk_doubt.h"
-#include "daemon/shell/fmt_instances.h"
 #include "storage/engine/remedy.h"
 #include "storage/executor/batch_executor.h"
 #include "storage/keys/key_codec.h"

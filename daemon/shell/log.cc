@@ -7,15 +7,10 @@
 #include <utility>
 
 #include "daemon/shell/background_sink.h"
-#include "daemon/shell/fmt_instances.h"
 #include "daemon/shell/json_formatter.h"
 #include "daemon/shell/limited_sink.h"
 #include "daemon/shell/recent_log.h"
 #include "daemon/shell/stderr_sink.h"
-
-#if FMT_VERSION / 10000 == 9
-template void fmt::detail::vformat_to<char>(buffer<char>&, string_view, format_args, locale_ref);
-#endif
 
 namespace torc::shell {
 namespace {

@@ -6,8 +6,7 @@ endif()
 
 set(headers algorithm array atomic bit cassert charconv chrono cmath cstdint cstring deque expected filesystem functional
             future map memory mutex numeric optional ranges set span string string_view thread unordered_map utility variant
-            vector google/protobuf/generated_message_reflection.h google/protobuf/message.h google/protobuf/repeated_field.h
-            scripts/cmake/format_instances.h)
+            vector google/protobuf/generated_message_reflection.h google/protobuf/message.h google/protobuf/repeated_field.h)
 list(TRANSFORM headers REPLACE ".+" "<\\0>")
 file(CONFIGURE OUTPUT empty.cc CONTENT "")
 foreach(level WARM HOT COLD)
@@ -22,9 +21,3 @@ foreach(level WARM HOT COLD)
     set(headers_${level} ${headers_WARM})
   endif()
 endforeach()
-
-# The instance of std::format that these headers declare. It is linked behind all that has the project's flags.
-add_library(torc_format STATIC ${CMAKE_CURRENT_LIST_DIR}/format_instances.cc)
-target_include_directories(torc_format PRIVATE ${PROJECT_SOURCE_DIR})
-target_compile_options(torc_format PRIVATE ${options_WARM})
-target_link_libraries(torc_flags INTERFACE torc_format)
