@@ -191,6 +191,22 @@ finish() {
   [[ $checks -gt 0 && $failures -eq 0 ]] || exit 1
 }
 
+# end_of_records LOG: the offset behind the last record in a log of a store. The file may go on with zeros.
+end_of_records() {
+  python3 - "$1" <<'END'
+import sys
+BLOCK, HEADER = 32768, 7  # a header is a checksum, a length, and a type that is never 0
+log, end = open(sys.argv[1], "rb").read(), 0
+while True:
+    rest = -end % BLOCK
+    at = end + rest if rest < HEADER else end
+    if len(log) < at + HEADER or log[at + 6] == 0:
+        break
+    end = at + HEADER + int.from_bytes(log[at + 4:at + 6], "little")
+print(end)
+END
+}
+
 # is_long: the rare cases run too, as with `scripts/test --long`.
 is_long() { [[ ${TORC_LONG:-} == 1 ]]; }
 # rest_is_long: the test ends here unless they do.

@@ -11,6 +11,7 @@
 #include "storage/keys/key_codec.h"
 #include "storage/rocks/data_dir.h"
 #include "tests/storage/helper_process.h"
+#include "tests/storage/log_end.h"
 #include "tests/storage/temp_dir.h"
 
 namespace torc::storage::rocks_engine_test {
@@ -122,7 +123,7 @@ TEST_CASE("rocks engine: a log whose last write was torn off before its sync ope
   const TempDir temp;
   run_killed_writer(temp.data(), false);
   const fs::path log = only_file(temp.data(), ".log");
-  fs::resize_file(log, fs::file_size(log) - 20);
+  fs::resize_file(log, end_of_records(log) - 20);
   auto engine = RocksEngine::open(temp.data());
   REQUIRE(engine);
   CHECK(count_batches(**engine) == kBatches - 1);
@@ -132,7 +133,7 @@ TEST_CASE("rocks engine: a log that has lost a synced write is refused, however 
   const TempDir temp;
   run_killed_writer(temp.data());
   const fs::path log = only_file(temp.data(), ".log");
-  const auto size = fs::file_size(log);
+  const auto size = end_of_records(log);
   const fs::path copy = temp.path() / "copy";
   // The last record: a header of 7 bytes, then key and value in a batch of one.
   constexpr uintmax_t kLastRecordBytesMax = 300;
@@ -220,7 +221,7 @@ TEST_CASE("rocks engine: a log damaged in its middle is refused, not cut") {
   const TempDir temp;
   run_killed_writer(temp.data());
   const fs::path log = only_file(temp.data(), ".log");
-  flip_bit(log, fs::file_size(log) / 2);
+  flip_bit(log, end_of_records(log) / 2);
   CHECK(open_code(temp.data()) == StatusCode::kCorruption);
   const auto engine = RocksEngine::open(temp.data());  // and stays refused
   REQUIRE_FALSE(engine);
@@ -305,7 +306,7 @@ TEST_CASE("rocks engine: a damaged table is no reason to accept a damaged log") 
     CHECK((*engine)->damage().find(table.filename()) != std::string::npos);
   }
   const fs::path log = only_file(temp.data(), ".log");
-  flip_bit(log, fs::file_size(log) / 2);
+  flip_bit(log, end_of_records(log) / 2);
   CHECK(open_code(temp.data()) == StatusCode::kCorruption);
   CHECK(open_code(temp.data()) == StatusCode::kCorruption);  // and stays refused
 }
