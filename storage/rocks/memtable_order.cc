@@ -6,6 +6,7 @@
 #include <cassert>
 #include <cstring>
 #include <numeric>
+#include <span>
 #include <utility>
 
 namespace torc::storage {
@@ -18,7 +19,10 @@ using ChainRun = MemtableOrder::Run;
 constexpr size_t kRunRatio = 8;
 constexpr size_t kRadixItemsMin = 256;
 // Chains and entries lie in the order of their writes, so each is a miss of the processor's cache.
-constexpr ptrdiff_t kChainsAhead = 4;
+constexpr uint32_t kChainsAhead = 8;
+// A cursor loads so many chains at once, and so many entries of each.
+constexpr size_t kLoadedChainsMax = 32;
+constexpr size_t kLoadedEntriesMax = 16;
 
 uint64_t sort_prefix_of(std::string_view key) {
   uint64_t prefix = 0;
@@ -67,8 +71,8 @@ ChainRun sort_chains(const MemtableIndex& index, uint32_t begin, uint32_t end) {
   ChainRun run;
   run.reserve(end - begin);
   for (uint32_t number = begin; number < end; ++number) {
-    if (end - number > 2 * kChainsAhead)
-      __builtin_prefetch(index.chain(number + 2 * kChainsAhead).newest().bytes());
+    if (end - number > kChainsAhead)
+      __builtin_prefetch(index.chain(number + kChainsAhead).newest().bytes());
     const EntryChain& chain = index.chain(number);
     run.push_back({sort_prefix_of(chain.newest().key().key), &chain});
   }
@@ -84,6 +88,36 @@ ChainRun sort_chains(const MemtableIndex& index, uint32_t begin, uint32_t end) {
     first = last;
   }
   return run;
+}
+
+// Loads the entries of these chains into the processor's cache. Only an entry tells where the one
+// that it replaced lies, so this takes one step in each chain in turn, and their misses overlap.
+// REQUIRES: at most kLoadedChainsMax items.
+void load_chains(std::span<const ChainItem> items) {
+  const auto prefetch = [](const MemtableEntry* entry) {
+    for (const int offset : {0, 64})
+      __builtin_prefetch(reinterpret_cast<const char*>(entry) + offset);
+  };
+  for (const ChainItem& item : items) __builtin_prefetch(item.chain);
+  std::array<const MemtableEntry*, kLoadedChainsMax> entries{};
+  size_t count = 0;
+  for (const ChainItem& item : items) {
+    const MemtableEntry* newest = &item.chain->newest();
+    prefetch(newest);
+    // The value of a replaced entry is not read, but that of the newest is.
+    __builtin_prefetch(reinterpret_cast<const char*>(newest) + 128);
+    entries[count++] = newest;
+  }
+  for (size_t depth = 1; depth < kLoadedEntriesMax && count > 0; ++depth) {
+    size_t continued = 0;
+    for (const MemtableEntry* entry : std::span(entries).first(count)) {
+      const MemtableEntry* older = entry->next_in_chain();
+      if (older == nullptr) continue;
+      prefetch(older);
+      entries[continued++] = older;
+    }
+    count = continued;
+  }
 }
 
 }  // namespace
@@ -114,8 +148,10 @@ void MemtableCursor::skip_chains_before(const std::optional<EntryKey>& target) {
   rests_.resize(runs_.runs.size());
   std::ranges::transform(runs_.runs, rests_.begin(), [&](const auto& run) {
     const ChainItem* end = run->data() + run->size();
-    return Rest{std::partition_point(run->data(), end, is_skipped), end};
+    const ChainItem* begin = std::partition_point(run->data(), end, is_skipped);
+    return Rest{.begin = begin, .end = end, .loaded_end = begin};
   });
+  entered_chains_ = 0;
 }
 
 void MemtableCursor::enter_next_chain() {
@@ -126,13 +162,16 @@ void MemtableCursor::enter_next_chain() {
   }
   entry_ = nullptr;
   if (first == nullptr) return;
-  const ChainItem* item = first->begin++;
-  entry_ = &item->chain->newest();
-  if (first->end - item > 2 * kChainsAhead) {
-    __builtin_prefetch(item[2 * kChainsAhead].chain);
-    const auto* ahead = reinterpret_cast<const char*>(&item[kChainsAhead].chain->newest());
-    for (const int offset : {0, 64, 128}) __builtin_prefetch(ahead + offset);
+  ++entered_chains_;
+  if (first->begin == first->loaded_end) {
+    // A scan may end at any entry, so the cursor loads no more chains than it has entered.
+    const auto left = static_cast<size_t>(first->end - first->begin);
+    const size_t count = std::min({entered_chains_, kLoadedChainsMax, left});
+    if (count > 1) load_chains({first->begin, count});
+    first->loaded_end += count;
   }
+  entry_ = &first->begin->chain->newest();
+  ++first->begin;
 }
 
 void MemtableCursor::seek(const EntryKey& target) {
@@ -148,9 +187,9 @@ void MemtableCursor::seek_before(const std::optional<EntryKey>& target) {
     if ((!target || key < *target) && (!last || *last < key)) last = key;
   };
   for (size_t i = 0; i < rests_.size(); ++i) {
-    const auto [item, end] = rests_[i];
+    const ChainItem* item = rests_[i].begin;
     if (item != runs_.runs[i]->data()) consider(oldest_of(*item[-1].chain).key());
-    if (item == end) continue;
+    if (item == rests_[i].end) continue;
     for (const auto* at = &item->chain->newest(); at != nullptr; at = at->next_in_chain())
       consider(at->key());
   }
@@ -162,7 +201,6 @@ void MemtableCursor::next() {
   assert(entry_ != nullptr);
   entry_ = entry_->next_in_chain();
   if (entry_ == nullptr) enter_next_chain();
-  if (entry_ != nullptr && entry_->older != nullptr) __builtin_prefetch(entry_->older->bytes());
 }
 
 }  // namespace torc::storage

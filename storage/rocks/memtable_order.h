@@ -58,6 +58,7 @@ class MemtableCursor {
   struct Rest {  // of a run
     const MemtableOrder::Item* begin;
     const MemtableOrder::Item* end;
+    const MemtableOrder::Item* loaded_end;  // the chains before it are in the processor's cache
   };
   void skip_chains_before(const std::optional<EntryKey>& target);
   void enter_next_chain();
@@ -65,6 +66,7 @@ class MemtableCursor {
   MemtableOrder& order_;
   MemtableOrder::Runs runs_;
   std::vector<Rest> rests_;
+  size_t entered_chains_ = 0;  // since the last seek
   const MemtableEntry* entry_ = nullptr;
 };
 
