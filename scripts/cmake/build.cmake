@@ -81,6 +81,7 @@ if(NOT TORC_ASAN AND NOT TORC_TSAN)
   # Generated messages do without the checks of their own invariants.
   set(options_protobuf ${options_WARM} $<$<CONFIG:RelWithDebInfo>:-DNDEBUG>)
 endif()
+include(${CMAKE_CURRENT_LIST_DIR}/profile.cmake)
 
 # torc_unit(TARGET [HOT|WARM|COLD]): gives it the project's flags. In a unity build its sources are one translation unit,
 # since each unit pays anew for headers and templates: about as much as for 2,000 lines of our own. So file-local names must

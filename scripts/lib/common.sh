@@ -16,8 +16,8 @@ script_name=${0##*/}  # for messages; a part of another script sets the words th
 
 case $preset in
   release) build_dir=$root/build ;;
-  debug | asan | tsan | fuzz | rocksdb) build_dir=$root/build-$preset ;;
-  *) echo "unknown preset '$preset': release, debug, asan, tsan, fuzz or rocksdb" >&2; exit 2 ;;
+  debug | asan | tsan | fuzz | rocksdb | optimized) build_dir=$root/build-$preset ;;
+  *) echo "unknown preset '$preset': release, debug, asan, tsan, fuzz, rocksdb or optimized" >&2; exit 2 ;;
 esac
 
 # Said here, since every script that runs our programs comes by.
