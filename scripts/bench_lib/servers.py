@@ -78,13 +78,19 @@ class Server(abc.ABC):
     def pids(self) -> list[int]:
         return [process.pid for process in self._processes]
 
-    def start(self, port: int) -> None:
-        # A benchmark overwrites and deletes keys, so it must never reach a server that was there before.
+    def busy_port(self, port: int) -> tuple[int, Exception] | None:
+        """One that it would need if it began at `port`, and why it cannot have that."""
         for each in (port + offset + index for offset in self.port_offsets for index in range(self.size)):
             try:
                 socket.create_server((HOST, each)).close()
             except (OSError, OverflowError) as error:
-                raise Failure(f"port {each} is not free (--base-port): {error}") from None
+                return each, error
+        return None
+
+    def start(self, port: int) -> None:
+        # A benchmark overwrites and deletes keys, so it must never reach a server that was there before.
+        if busy := self.busy_port(port):
+            raise Failure(f"port {busy[0]} is not free (--base-port): {busy[1]}")
         self.port, self.folder, self.done_steps = port, Path(tempfile.mkdtemp()), set()
         self.launch()
 
@@ -140,6 +146,8 @@ class Server(abc.ABC):
 
 
 class Torc(Server):
+    default_torcd: Path | None = None  # of the clusters that name none; None: the daemon of this build
+
     def __init__(self, name: str = "torc", flags: Sequence[object] = (), size: int = 3, torcd: Path | None = None,
                  policy: str = "") -> None:
         super().__init__(name, flags)
@@ -149,7 +157,7 @@ class Torc(Server):
         self.cluster: Any = None
 
     def launch(self) -> None:
-        programs = (self._torcd or built("torcd")).parent
+        programs = (self._torcd or self.default_torcd or built("torcd")).parent
         self.cluster = Cluster(Setup(self.folder, Loopback(self.port), programs, self.flags, self.preloads(), False,
                                      policy=self._policy))
         self.cluster.create(self.size, [])
