@@ -119,7 +119,7 @@ TEST_CASE("log space: the zeros are no damage, wherever the records or the file 
     rest = 3;
   }
   SUBCASE("in the middle") {
-    rest = 10'000;
+    rest = 5000;
   }
   // The length of a value below 16 KiB takes one byte less.
   store.write(1, kBlockBytes - rest - end_of_records(store.log) - (framing - 1));
