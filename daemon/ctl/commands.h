@@ -44,6 +44,10 @@ Outcome watch_members(Client& client, const WatchOptions& options);
 // interrupted or has shown `looks` of them. Lines where standard output is no terminal.
 Outcome top(Client& client, std::optional<uint32_t> looks);
 
+// slowlog_command.cc: prints the newest `count` entries of all members' slow logs. It names the
+// members that it leaves out on standard error, and fails only if that is all of them.
+Outcome slowlog(Client& client, uint32_t count, bool json);
+
 // repair_command.cc: has the copies of all partitions compared, or of one, and waits until they are
 // equal.
 Outcome repair(Client& client, std::optional<uint32_t> partition, bool json);

@@ -8,7 +8,8 @@ void arrange_help(CLI::App& app) {
   const auto group = [&app](const char* heading, std::initializer_list<const char*> commands) {
     for (const char* command : commands) app.get_subcommand(command)->group(heading);
   };
-  group("Look at a cluster", {"status", "top", "members", "watch", "ring", "check", "owners"});
+  group("Look at a cluster",
+        {"status", "top", "slowlog", "members", "watch", "ring", "check", "owners"});
   group("Read and write keys", {"get", "put", "del"});
   group("Copy data in and out", {"export", "import", "backup", "restore"});
   group("Change a cluster", {"plan", "commit", "abort", "migration", "leave", "remove", "reweight",

@@ -483,6 +483,12 @@ int main(int argc, char** argv) {
       ->add_option("--count", looks, "stop after this many refreshes [never]")
       ->type_name("N")
       ->check(at_least(1));
+  uint32_t slow_entries = 20;
+  command("slowlog", "show the newest slow commands of all members, and where their time went",
+          [&](Client& client) { return slowlog(client, slow_entries, json); })
+      ->add_option("--count", slow_entries, "show at most this many [20]")
+      ->type_name("N")
+      ->check(at_least(1));
   MemberArguments about_members;
   add_member_commands(command, about_members, json, verbose);
   command("ring", "show each member's share of the partitions; with --json, all owners",

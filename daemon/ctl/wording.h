@@ -34,18 +34,21 @@ inline std::string state_text(const nlohmann::json& member) {
   return is_dataless(member) ? text + " (dataless)" : text;
 }
 
+// Returns a user's word as printable text, in quotes if it is empty or has a blank.
+inline std::string word_text(std::string_view raw) {
+  std::string text;
+  for (const char c : printable(raw)) text += c == '"' ? "\\\"" : std::string(1, c);
+  return text.empty() || text.contains(' ') ? '"' + text + '"' : text;
+}
+
 // Of a member or an event: role=web note="two words"
 inline std::string tags_text(const nlohmann::json& member) {
-  const auto word = [](const std::string& raw) {
-    std::string text;
-    for (const char c : printable(raw)) text += c == '"' ? "\\\"" : std::string(1, c);
-    return text.contains(' ') ? '"' + text + '"' : text;
-  };
   std::string text;
   const nlohmann::json tags = member.value("tags", nlohmann::json());
   for (const auto& tag : tags.items()) {
     if (!tag.value().is_string()) continue;
-    text += (text.empty() ? "" : " ") + word(tag.key()) + "=" + word(tag.value());
+    text += (text.empty() ? "" : " ") + word_text(tag.key()) + "=" +
+            word_text(tag.value().get<std::string>());
   }
   return text;
 }

@@ -69,8 +69,11 @@ shell::EventLoopConfig loop_config(const Config& config) {
   }
   if (config.cluster_port != 0) loop.ports[config.cluster_port] = resp::Port::kCluster;
   if (config.sentinel_port != 0) loop.ports[config.sentinel_port] = resp::Port::kSentinel;
-  loop.http_is_public = config.insecure;
-  loop.http_hosts = config.http_hosts;
+  loop.http_access = {.is_public = config.insecure,
+                      .names = config.http_hosts,
+                      .clients_are_local = config.client.is_loopback(),
+                      .clients_need_certificate = !config.tls_ca.empty()};
+  loop.memory_bytes = uint64_t{config.memory_mib} << 20;
   loop.peers.clients = config.advertise_client;
   loop.durability_sync = config.durability_sync;
   loop.clients.threads = config.client_threads;

@@ -1,8 +1,19 @@
 #include "daemon/resp/command_counts.h"
 
+#include <algorithm>
+
 #include "daemon/resp/commands.h"
 
 namespace torc::resp {
+namespace {
+
+bool is_error_code(std::string_view word) {
+  constexpr size_t kCodeBytesMax = 32;
+  const auto is_capital = [](char c) { return (c >= 'A' && c <= 'Z') || c == '_'; };
+  return !word.empty() && word.size() <= kCodeBytesMax && std::ranges::all_of(word, is_capital);
+}
+
+}  // namespace
 
 // The first word is the error's code. Errors of steps and of the session have no other.
 void CommandCount::add_error(std::string_view answer) {
@@ -10,6 +21,9 @@ void CommandCount::add_error(std::string_view answer) {
   ++errors;
   unavailable += code == "UNAVAILABLE" || code == "LOADING" ? 1U : 0U;
   timeouts += code == "TIMEOUT" ? 1U : 0U;
+  const std::string word(is_error_code(code) ? code : "other");
+  const bool has_room = errors_by_word.size() < kErrorWordsMax || errors_by_word.contains(word);
+  ++errors_by_word[has_room ? word : "other"];
 }
 
 void CommandCount::add(const CommandCount& other) {
@@ -20,6 +34,7 @@ void CommandCount::add(const CommandCount& other) {
   hits += other.hits;
   misses += other.misses;
   latency.add(other.latency);
+  for (const auto& [word, count] : other.errors_by_word) errors_by_word[word] += count;
 }
 
 CommandTotals totals_of(const CommandCounts& counts) {

@@ -6,12 +6,20 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "daemon/node/base/util/latency.h"
 
 namespace torc::resp {
+
+// The numbers of errors by their first word, such as WRONGTYPE. A script can make any error, even
+// of a value. So only words in capitals are kept, and only so many for each command; the others
+// count as "other".
+using ErrorCounts = std::map<std::string, uint64_t>;
+constexpr size_t kErrorWordsMax = 32;
 
 struct CommandCount {
   uint64_t requests = 0;     // answered, or given up by their client while they ran
@@ -21,6 +29,7 @@ struct CommandCount {
   uint64_t hits = 0;         // keys that were read and found
   uint64_t misses = 0;
   node::Latency latency{};  // of those that the CommandTimer times
+  ErrorCounts errors_by_word{};
 
   // `answer`: in RESP; only an error is looked at.
   void add(std::string_view answer, std::optional<uint64_t> duration_us) {

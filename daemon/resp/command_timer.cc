@@ -1,10 +1,9 @@
 #include "daemon/resp/command_timer.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstring>
 #include <utility>
-
-#include "daemon/resp/slow_log.h"
 
 namespace torc::resp {
 namespace {
@@ -15,6 +14,7 @@ constexpr size_t kLoggedWordBytesMax = 128;
 
 constexpr char kTimed = 1;
 constexpr char kSecret = 2;
+constexpr char kLocal = 4;
 
 bool takes(const SlowLog* log, uint64_t amount) {
   const int64_t threshold = log != nullptr ? log->settings().threshold : -1;
@@ -35,8 +35,9 @@ void append_size(size_t size, std::string& out) {
 void CommandTimer::on_command(const Arguments& arguments, size_t request_bytes, Timing timing) {
   if (connection_.info.logs.slow == nullptr) return;
   if (words_.empty()) restart();
-  words_.push_back(
-      static_cast<char>((timing.is_timed ? kTimed : 0) | (timing.is_secret ? kSecret : 0)));
+  words_.push_back(static_cast<char>((timing.is_timed ? kTimed : 0) |
+                                     (timing.is_secret ? kSecret : 0) |
+                                     (timing.is_local ? kLocal : 0)));
   if (timing.is_secret) return;
   append_size(request_bytes, words_);
   const size_t words = arguments.size();
@@ -67,6 +68,7 @@ std::optional<uint64_t> CommandTimer::on_answer(size_t reply_bytes) {
       if (!takes(log, amount)) return;
       if (!command) command = take_command(words);
       command->amount = amount;
+      command->times = divide(duration_us, (timing & kLocal) != 0);
       log->add(*command);
     };
     if (is_timed) offer(logs.slow, duration_us);
@@ -74,10 +76,25 @@ std::optional<uint64_t> CommandTimer::on_answer(size_t reply_bytes) {
     offer(logs.large_replies, reply_bytes);
     for (size_t i = 0; !command && i < kept_words(words); ++i) take_word();
   }
+  counted_spent_ = batch_spent_;
+  earlier_spent_ = {};
   // No more is moved than was taken.
   if (taken_ >= words_.size() - taken_) words_.erase(0, std::exchange(taken_, 0));
   if (!is_timed) return std::nullopt;
   return since_us_ - batch_since_us_;
+}
+
+// The Node reads its clock once for each turn of its loop, so its figures can exceed the duration.
+SlowTimes CommandTimer::divide(uint64_t duration_us, bool is_local) const {
+  if (is_local) return {.running_us = duration_us};
+  const auto at_most = [](Duration time, uint64_t us_max) {
+    return std::min(static_cast<uint64_t>(time / std::chrono::microseconds(1)), us_max);
+  };
+  const node::TimeSpent spent = uncounted_spent();
+  const uint64_t running_us = at_most(spent.running, duration_us);
+  const uint64_t key_us = at_most(spent.waiting_for_key, duration_us - running_us);
+  return {
+      .key_us = key_us, .daemons_us = duration_us - running_us - key_us, .running_us = running_us};
 }
 
 void CommandTimer::trim() {

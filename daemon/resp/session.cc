@@ -48,7 +48,9 @@ CommandTimer::Timing timing_of(const Action& action, const Connection& connectio
                       node::is_one_of<node::BlockingRequest>(action.request);
   // A login has a password, and what is refused may have one, like ACL SETUSER.
   const bool is_secret = is_error(action) || commands()[action.command - 1].needs_no_user();
-  return {.is_timed = !blocks && !connection.transaction.is_open, .is_secret = is_secret};
+  return {.is_timed = !blocks && !connection.transaction.is_open,
+          .is_secret = is_secret,
+          .is_local = action.kind == Action::Kind::kAnswer};
 }
 
 // What confirms a subscription is a message, and so it is sent like these.
@@ -138,10 +140,11 @@ class Session::Impl {
     release_if_large(input_);
   }
 
-  void on_reply(node::RequestId id, node::Reply&& reply) {
+  void on_reply(node::RequestId id, node::Reply&& reply, const node::TimeSpent& spent) {
     if (has_given_up_ || pipeline_.overflowed()) return;
     if (const auto* const message = std::get_if<node::MessageReply>(&reply))
       return on_message(*message);
+    timer_.on_reply(spent);
     if (const auto* const subscribed = std::get_if<node::SubscribeReply>(&reply))
       connection_.subscriptions = subscribed->subscriptions;
     if (step_ == id && node::is_final(reply)) {
@@ -528,8 +531,8 @@ void Session::keep(std::string_view bytes) {
   impl_->keep(bytes);
 }
 
-void Session::on_reply(node::RequestId id, node::Reply&& reply) {
-  impl_->on_reply(id, std::move(reply));
+void Session::on_reply(node::RequestId id, node::Reply&& reply, const node::TimeSpent& spent) {
+  impl_->on_reply(id, std::move(reply), spent);
 }
 
 void Session::on_login(LoginResult result) {

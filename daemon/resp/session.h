@@ -14,6 +14,7 @@
 
 #include "daemon/node/base/interface/request.h"
 #include "daemon/node/base/interface/slot_masters.h"
+#include "daemon/node/base/interface/time_spent.h"
 #include "daemon/resp/budget.h"
 #include "daemon/resp/command_counts.h"
 #include "daemon/resp/slow_log.h"
@@ -132,7 +133,7 @@ class Session {
   void on_bytes(std::string_view bytes);
   // Only keeps them, until resume().
   void keep(std::string_view bytes);
-  void on_reply(node::RequestId id, node::Reply&& reply);
+  void on_reply(node::RequestId id, node::Reply&& reply, const node::TimeSpent& spent = {});
   void on_login(LoginResult result);
 
   // No further command begins, whatever was received. Those that have begun go

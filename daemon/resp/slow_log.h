@@ -19,6 +19,13 @@ struct SlowLogSettings {
 };
 constexpr SlowLogSettings kLargeLogSettings = {.threshold = 1 << 20};
 
+// Where the time of a slow command has gone. The three parts add up to its duration.
+struct SlowTimes {
+  uint64_t key_us = 0;      // It has waited for other commands on one of its keys.
+  uint64_t daemons_us = 0;  // It has waited for daemons and disks.
+  uint64_t running_us = 0;
+};
+
 struct SlowCommand {
   uint64_t id = 0;
   int64_t unix_seconds = 0;
@@ -26,6 +33,7 @@ struct SlowCommand {
   std::vector<std::string> words{};
   std::string remote{};
   std::string client_name{};
+  SlowTimes times{};
 };
 
 class SlowLog {

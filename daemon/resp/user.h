@@ -47,4 +47,9 @@ struct User {
 };
 using UserPtr = std::shared_ptr<const User>;
 
+// Returns the patterns of the keys and channels that this user may see, or null for all.
+inline node::VisibleKeys keys_of(const UserPtr& user) {
+  return user && !user->may_use_all() ? node::VisibleKeys(user, &user->keys) : nullptr;
+}
+
 }  // namespace torc::resp

@@ -13,6 +13,7 @@
 #include "daemon/node/base/util/key_hash.h"
 #include "daemon/node/values/waiter.h"
 #include "daemon/resp/commands.h"
+#include "daemon/shell/http/activity_json.h"
 #include "daemon/shell/stop_signals.h"
 #include "storage/rocks/data_dir.h"
 
@@ -47,11 +48,18 @@ std::mt19937_64 seeded_random() {
 // With fewer a disk is full, whatever bytes it has left. Some file systems count none.
 constexpr uint64_t kInodesMin = 64;
 
+// Returns the memory of the machine, or the limit of this process's container if that is lower.
+uint64_t allowed_memory_bytes() {
+  const uint64_t limit = uv_get_constrained_memory();
+  return limit == 0 ? uv_get_total_memory() : std::min(limit, uv_get_total_memory());
+}
+
 }  // namespace
 
 EventLoop::EventLoop(EventLoopConfig config)
     : config_(std::move(config)),
       random_(seeded_random()),
+      memory_bytes_max_(config_.memory_bytes != 0 ? config_.memory_bytes : allowed_memory_bytes()),
       lost_store_(config_.data_dir),
       board_([this] { wake_->notify(); }) {
   node::KeyHash::seed = random_();
@@ -85,6 +93,7 @@ EventLoop::EventLoop(EventLoopConfig config)
                           random_() % kClientIdBases, config_.durability_sync};
   clients_ = std::make_unique<ClientPool>(&loop_, buffer_, config_.clients, config_.access, facts,
                                           static_cast<CommandSink&>(*this));
+  board_.show(clients_->slow_log());
   node_ = std::make_unique<node::Node>(config_.node, static_cast<node::Env&>(*this));
 }
 
@@ -129,8 +138,7 @@ std::expected<void, std::string> EventLoop::listen(storage::BatchExecutor& execu
     address.port = port;
     if (const auto bound = clients_->listen(address); !bound) return std::unexpected(bound.error());
   }
-  auto http = HttpStatus::open(config_.http, board_, config_.access.accounts,
-                               config_.http_is_public, config_.http_hosts);
+  auto http = HttpStatus::open(config_.http, board_, config_.access.accounts, config_.http_access);
   if (!http) return std::unexpected(std::move(http.error()));
   http_ = *std::move(http);
   executor_ = &executor;
@@ -170,7 +178,8 @@ void EventLoop::submit(storage::StorageRequest request) {
 }
 
 void EventLoop::answer(node::RequestId request, node::Reply reply) {
-  answers_.emplace_back(request, std::move(reply));
+  const bool is_timed = std::exchange(timed_request_, 0) == request && request != 0;
+  answers_.emplace_back(request, std::move(reply), is_timed ? time_spent_ : node::TimeSpent());
 }
 
 void EventLoop::select_clients(NodeId asker, const pb::ClientsOrder& order) {
@@ -279,14 +288,21 @@ void EventLoop::describe_clients(node::InfoRequest& info) const {
   info.user_cpu_us = microseconds(usage.ru_utime);
 }
 
+void EventLoop::describe_resources(pb::StatusReply& reply) const {
+  reply.mutable_disk()->set_used(disk_used_bytes_);
+  reply.mutable_disk()->set_total(disk_bytes_);
+  reply.mutable_memory()->set_used(resident_bytes_);
+  reply.mutable_memory()->set_total(memory_bytes_max_);
+}
+
 void EventLoop::on_wake() {
   storage_->take_completed(storage_results_);
   deliver_results();
 
   for (StatusBoard::Question& question : board_.take_questions()) {
     const node::RequestId id = node::first_request_of(ClientServer::kNoClient) | ++last_question_;
+    on_command(id, std::move(question->request));
     questions_.insert_or_assign(id, std::move(question));
-    on_command(id, node::StatusRequest{});
   }
 }
 
@@ -414,15 +430,17 @@ void EventLoop::feed_monitors() {
 void EventLoop::deliver_answers() {
   if (answers_.empty()) return;
   auto batch = std::exchange(answers_, {});
-  for (auto& [id, reply] : batch) {
+  for (auto& [id, reply, spent] : batch) {
     if (node::connection_of(id) != ClientServer::kNoClient) {
-      clients_->on_reply(id, std::move(reply));
+      clients_->on_reply(id, std::move(reply), spent);
       continue;
     }
     const auto question = questions_.extract(id);
     if (question.empty()) continue;
     if (auto* text = std::get_if<node::TextReply>(&reply)) {
       question.mapped()->set_value(std::move(text->text));
+    } else if (const auto* hot = std::get_if<node::HotKeysReply>(&reply)) {
+      question.mapped()->set_value(hot_keys_json(*hot));
     } else if (auto* error = std::get_if<node::ErrorReply>(&reply)) {
       question.mapped()->set_value(std::unexpected(std::move(error->message)));
     }
@@ -489,6 +507,7 @@ void EventLoop::tell_disk_space(MetricsSnapshot& snapshot) {
   }
   const uint64_t available = snapshot.disk_free_bytes = disk.f_bavail * disk.f_frsize;
   const uint64_t total = snapshot.disk_total_bytes = disk_bytes_ = disk.f_blocks * disk.f_frsize;
+  disk_used_bytes_ = total - std::min(available, total);
   // Only near the reserve do the logs matter, and it takes time to look at them. They hold less
   // than the machine's memory, since what is in no table is there as well.
   uint64_t for_tables = 0;
@@ -516,6 +535,7 @@ void EventLoop::tell_users() {
 }
 
 void EventLoop::on_tick() {
+  if (size_t resident = 0; uv_resident_set_memory(&resident) == 0) resident_bytes_ = resident;
   tell_users();
   if (config_.cluster_key.refresh()) use_cluster_key();
   if (running_ && config_.start_problem)

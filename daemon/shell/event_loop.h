@@ -46,8 +46,8 @@ struct EventLoopConfig {
   Address client;  // the listeners
   Address peer;
   Address http;
-  bool http_is_public = false;  // other machines get more than the probes
-  std::vector<std::string> http_hosts;
+  HttpAccess http_access;
+  uint64_t memory_bytes = 0;             // as --memory says; 0 without that setting
   std::map<uint16_t, resp::Port> ports;  // further ones at the host of `client`
   std::shared_ptr<const node::SlotMasters> one_node_cluster;  // null without a port for it
   std::vector<SeedName> seed_names;
@@ -88,10 +88,16 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   bool send(const Address& to, node::Channel channel, const pb::Envelope& message) override;
   void submit(storage::StorageRequest request) override;
   void answer(node::RequestId request, node::Reply reply) override;
+  void note_time_spent(node::RequestId request, const node::TimeSpent& spent) override {
+    timed_request_ = request;
+    time_spent_ = spent;
+  }
+  Instant read_stopwatch() override { return monotonic_now(); }
   uint64_t random() override { return random_(); }
   void select_clients(NodeId asker, const pb::ClientsOrder& order) override;
   std::optional<std::string> peek(uint32_t partition, std::string_view key, bool may_read) override;
   void describe_clients(node::InfoRequest& info) const override;
+  void describe_resources(pb::StatusReply& reply) const override;
   void set_slot_masters(const std::shared_ptr<const node::SlotMasters>& masters) override {
     clients_->set_slot_masters(masters);
   }
@@ -158,8 +164,14 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   bool reopens_ = false;
   std::string stop_reason_;
 
-  std::vector<std::pair<node::RequestId, node::Reply>> answers_;
+  std::vector<ClientReply> answers_;
+  // The Node has told this time for the request that it answers next.
+  node::RequestId timed_request_ = 0;
+  node::TimeSpent time_spent_;
   uint64_t disk_bytes_ = 0;  // its size, as last seen
+  uint64_t disk_used_bytes_ = 0;
+  uint64_t resident_bytes_ = 0;  // as last seen
+  const uint64_t memory_bytes_max_;
   std::vector<std::pair<Address, membership::StreamLoss>> lost_;
   std::vector<storage::StorageRequest> storage_requests_;
   std::vector<storage::StorageResult> storage_results_;

@@ -20,7 +20,10 @@ Command as_transaction(Command& command) {
   request->command.set_returned_bytes_max(single.command.returned_bytes_max());
   request->command.set_lists_used_keys(single.command.lists_used_keys());
   request->keys.push_back({std::move(single.key), true, std::move(single.command)});
-  return {command.id, command.deadline, SharedTransaction{std::move(request)}};
+  return {.id = command.id,
+          .deadline = command.deadline,
+          .request = SharedTransaction{std::move(request)},
+          .spent = command.spent};
 }
 
 }  // namespace
@@ -39,6 +42,7 @@ Batch::Batch(Coordinator& coordinator, std::vector<Command> first_commands, Mode
 }
 
 void Batch::start() {
+  count_key_wait();
   stage_ = Stage::kAsking;
   rounds_.began = now();
   task_ = pause_and_go();
@@ -87,9 +91,11 @@ Task<> Batch::ask() {
 void Batch::begin_asking() {
   stage_ = Stage::kAsking;
   run_.memory = {};
+  uncounted_since_ = now();
 }
 
 void Batch::on_asked(Row& row, News news) {
+  count_key_wait();
   if (news == News::kEnough) news = judge(row);
   if (news == News::kEnough) {
     on_base(row);
@@ -122,7 +128,11 @@ Task<bool> Batch::run(std::span<const Command> due, std::optional<uint64_t> gene
   configure_run();
   PageSet pages(context_.page_cache.get(), run_.own);
   if (generation) pages.prepare(*generation);
-  run_.run(due, pages, false);
+  if (!due.empty() && due.front().as<RecordRequest>() != nullptr) {
+    run_.run(due, pages, false);  // A GET takes less time than it takes to measure it.
+  } else {
+    count_time(&TimeSpent::running, run_timed(runtime_.env, run_, due, pages));
+  }
   if (Execution::is_needed(run_, pages)) {
     if (!prepare_long_run() || !co_await complete_run(due, std::move(pages))) co_return false;
   }
@@ -145,6 +155,7 @@ Task<bool> Batch::complete_run(std::span<const Command> due, PageSet pages) {
   execution_ =
       std::make_unique<Execution>(context_, due, rounds_.terms.connection, run_, std::move(pages));
   const Execution::End how = co_await execution_->go();
+  count_time(&TimeSpent::running, execution_->take_running_time());
   extended_until_ = std::max(extended_until_, std::exchange(execution_, {})->extended_until());
   if (how == Execution::End::kDone || how == Execution::End::kFailed) co_return true;
 
@@ -218,6 +229,7 @@ void Batch::answer(Command& command, Outcome&& outcome) {
     command.deadline = std::max(command.deadline, extended_until());
     return coordinator_.run(as_transaction(command));
   }
+  runtime_.note_time_spent(command.id, std::exchange(command.spent, {}));
   if (!outcome.reply) return runtime_.reply(command.id, returned(command));
   // A heal has no client, so its errors do not count as a failure of the service.
   if (command.as<HealRequest>() != nullptr)
@@ -333,12 +345,15 @@ void Batch::split() {
 // ---- Commands leave at their deadline
 
 void Batch::wait() {
+  uncounted_since_ = std::min(uncounted_since_, now());
   rounds_.wake_at(last_begin_of(most_urgent()));
 }
 
 // The coroutine is suspended whenever the timer fires, so it can be destroyed from here.
 void Batch::on_timer() {
   if (stage_ == Stage::kEnded) return;
+  count_key_wait();
+  if (execution_ != nullptr) count_time(&TimeSpent::running, execution_->take_running_time());
   rounds_.terms.runs_long = runs_long_until() > now();
   if (has_begun()) {
     on_timer_after_start();
@@ -448,6 +463,19 @@ Instant Batch::last_begin_of(const Command& command) const {
 
 const Command& Batch::most_urgent() const {
   return *std::ranges::min_element(commands, {}, &Command::deadline);
+}
+
+// ---- Where the time of commands goes
+
+// An ask counts as a wait for its key up to the last answer that has told of a lock.
+void Batch::count_key_wait() {
+  const Instant until = has_begun() ? rounds_.met_lock_at() : now();
+  if (until <= uncounted_since_) return;
+  count_time(&TimeSpent::waiting_for_key, until - std::exchange(uncounted_since_, until));
+}
+
+void Batch::count_time(Duration TimeSpent::* part, Duration time) {
+  for (Command& command : commands) command.spent.*part += time;
 }
 
 }  // namespace torc::node

@@ -41,6 +41,10 @@ class Batch {
   // Ends a batch whose commands another batch has taken before it began.
   void give_up_commands();
 
+  // Adds to each command's TimeSpent how long the batch has waited for a key since the last call.
+  // It must be called before commands join or leave.
+  void count_key_wait();
+
   bool has_begun() const { return stage_ != Stage::kWaiting; }
   virtual bool waits_in_queues() const { return false; }
   virtual bool is_transaction() const { return false; }
@@ -174,7 +178,9 @@ class Batch {
   bool is_storing_change_of(const Command& command) const;
   void on_timer();
   Instant last_begin_of(const Command& command) const;
+  void count_time(Duration TimeSpent::* part, Duration time);
 
+  Instant uncounted_since_ = kNever;  // The batch may have waited for a key since then.
   std::unique_ptr<Execution> execution_;
   Task<> task_;
 };

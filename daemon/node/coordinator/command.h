@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "daemon/node/base/interface/request.h"
+#include "daemon/node/base/interface/time_spent.h"
 #include "membership/instant.h"
 
 namespace torc::node {
@@ -66,6 +67,7 @@ struct Command {
   bool is_write_back = false;
   uint32_t place = 0;  // in its pipeline
   uint32_t row = 0;    // of its key in its batch
+  TimeSpent spent{};
 
   template <typename Kind>
   const Kind* as() const {

@@ -367,6 +367,8 @@ bool Coordinator::take_over(Batch& batch, Batch& other) {
   } else if (size > kCommandsMax || first.key() != next.key()) {
     return false;
   }
+  batch.count_key_wait();
+  other.count_key_wait();
   batch.commands.append_range(other.commands | std::views::as_rvalue);
   other.give_up_commands();
   return true;

@@ -41,6 +41,12 @@ bool has_large_intents(const Run& run) {
 
 }  // namespace
 
+Duration run_timed(Env& env, Run& run, std::span<const Command> commands, PageSet& pages) {
+  const Instant began = env.read_stopwatch();
+  run.run(commands, pages, false);
+  return env.read_stopwatch() - began;
+}
+
 Execution::~Execution() {
   Runtime& runtime = context_.runtime;
   runtime.jobs.cancel(job_);
@@ -84,7 +90,7 @@ Task<> Execution::run_until_complete() {
     if (takes_long) {
       co_await run_on_thread(may_repeat);
     } else {
-      run_.run(commands_, pages_, false);
+      running_time_ += run_timed(context_.runtime.env, run_, commands_, pages_);
     }
   }
   place_ = {};
@@ -125,6 +131,18 @@ Instant Execution::extended_until() const {
       job_ != 0 || awaits_answer_ || memory_.is_waiting() || place_.is_waiting();
   return (is_going_on ? context_.runtime.now.at : moved_at_) +
          request_timeout(*context_.cluster.view);
+}
+
+Duration Execution::take_running_time() {
+  const Instant now = context_.runtime.now.at;
+  if (working_since_ != kNever) running_time_ += now - std::exchange(working_since_, now);
+  return std::exchange(running_time_, {});
+}
+
+Task<> Execution::await_own_work() {
+  working_since_ = context_.runtime.now.at;
+  co_await signal_;
+  running_time_ += context_.runtime.now.at - std::exchange(working_since_, kNever);
 }
 
 // ---- A long run
@@ -173,7 +191,7 @@ Task<> Execution::run_job(void (LongRun::*function)()) {
         note_progress(context_.runtime.now.at - began > kLongJobTime ? kLargeWorkBytes : 0);
         signal_.raise();
       });
-  while (job_ != 0) co_await signal_;
+  while (job_ != 0) co_await await_own_work();
 }
 
 Task<> Execution::fulfil_wish() {
@@ -205,7 +223,7 @@ Task<> Execution::take_place() {
   if (!has_place || memory_.bytes() <= kSmallScriptBytes) memory_ = {};
   if (has_place) co_return;
   note_progress(kLargeWorkBytes);
-  while (place_.is_waiting()) co_await signal_;
+  while (place_.is_waiting()) co_await await_own_work();
   note_progress(0);
 }
 
@@ -281,7 +299,7 @@ Task<> Execution::await_memory(size_t bytes) {
   while (!memory_.acquire(context_.runtime.permits, semaphore_for(bytes), bytes, connection_,
                           [this] { signal_.raise(); })) {
     note_progress(kLargeWorkBytes);
-    while (memory_.is_waiting()) co_await signal_;
+    while (memory_.is_waiting()) co_await await_own_work();
     note_progress(0);
   }
 }

@@ -13,6 +13,9 @@
 
 namespace torc::node {
 
+// Runs the commands on this thread, and returns how long that has taken.
+Duration run_timed(Env& env, Run& run, std::span<const Command> commands, PageSet& pages);
+
 class Execution {
  public:
   enum class End : uint8_t {
@@ -42,6 +45,8 @@ class Execution {
   Task<End> go();
   // The deadline of large work begins anew with each page or turn; else it is zero.
   Instant extended_until() const;
+  // Returns the time since the last call that counts as TimeSpent::running.
+  Duration take_running_time();
 
  private:
   using Pages = std::vector<PageSet::Page>;
@@ -52,6 +57,8 @@ class Execution {
   // `may_repeat`: it has not been void so often that it must be able to pause.
   Task<> run_on_thread(bool may_repeat);
   Task<> run_job(void (LongRun::*function)());
+  // Waits for news of a job, a place or memory. That time counts as running.
+  Task<> await_own_work();
   Task<> fulfil_wish();
   bool lacks_place() const;
   Task<> take_place();
@@ -94,6 +101,8 @@ class Execution {
   bool awaits_answer_ = false;
   size_t moved_bytes_ = 0;
   Instant moved_at_{};
+  Duration running_time_{};
+  Instant working_since_ = kNever;  // This is set during await_own_work().
 };
 
 }  // namespace torc::node

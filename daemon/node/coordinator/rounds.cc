@@ -219,6 +219,7 @@ void Rounds::on_answer(Row& row, NodeId from, const ReplyHead& head, std::string
   const ReplicaSet bit = 1u << *owner;
   round.later &= ~bit;
   if (head.status != ReplyHead::kOk) row.fetch.awaited &= ~bit;
+  if (reply.has_met_lock() || head.status == ReplyHead::kWaits) met_lock_at_ = now();
   switch (head.status) {
     case ReplyHead::kOk:
       if (is_asking) {

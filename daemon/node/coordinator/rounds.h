@@ -220,6 +220,8 @@ class Rounds final : public Part {
   Instant extended_until() const { return extended_until_; }
   // So it does while a row waits for a command that runs long.
   Instant kept_waiting_until() const { return kept_waiting_until_; }
+  // Returns when an owner last told that another command had the key of an ask.
+  Instant met_lock_at() const { return met_lock_at_; }
   // For a row that is open at its deadline.
   ErrorReply overdue_error(const Row& row) const;
 
@@ -280,6 +282,7 @@ class Rounds final : public Part {
   Signal signal_{context_.scheduler};
   Instant extended_until_{};
   Instant kept_waiting_until_{};
+  Instant met_lock_at_{};
   std::optional<uint64_t> shared_ballot_;  // while rows begin together; 0: none has taken one yet
   size_t open_ = 0;
   size_t open_bytes_ = 0;  // of the records that were sent since none was open

@@ -18,6 +18,7 @@ namespace torc::node {
 void StatusDesk::start() {
   // Start at random, so that a reply to a request from before a restart matches no operation.
   last_operation_ = runtime_.env.random() | 1;
+  started_at_ = runtime_.now.at;
   disk_.awaits_damage_report = true;
   on_deadline(0);
   counter_.start();
@@ -236,6 +237,9 @@ pb::StatusReply StatusDesk::own_reply() {
     report.set_names(list_of(alarm.names));
     report.set_advice(alarm.advice);
   }
+  reply.set_uptime_s(
+      static_cast<uint64_t>((runtime_.now.at - started_at_) / std::chrono::seconds(1)));
+  runtime_.env.describe_resources(reply);
   describe_moves_(reply);
   return reply;
 }

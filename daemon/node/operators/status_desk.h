@@ -127,6 +127,7 @@ class StatusDesk final : public Part {
   std::array<Line, kKinds> lines_;
   size_t running_ = 0;  // requests
   uint64_t last_operation_ = 0;
+  Instant started_at_{};
   std::vector<Question> asked_;    // answered by the running query
   std::vector<Question> waiting_;  // answered by the next query
   bool disk_is_asked_ = false;

@@ -50,6 +50,12 @@ ordered_json local_health(const ClusterState& cluster, NodeId id) {
   return cluster.gossip->hearing(id).local_health;
 }
 
+// Returns null if the member has not told it.
+ordered_json usage_json(const pb::Usage& usage) {
+  if (usage.total() == 0) return {};
+  return {{"used", usage.used()}, {"total", usage.total()}};
+}
+
 // Why this member is not settled; empty when it is.
 std::string unsettled(const ClusterState& cluster, const pb::TopologyMember& member,
                       const pb::StatusReply* reply) {
@@ -189,6 +195,11 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
         {"partitions", owned.contains(id) ? owned.at(id) : 0},
         {"keys", answered ? ordered_json(reply->second.keys()) : ordered_json()},
         {"bytes", answered ? ordered_json(reply->second.bytes()) : ordered_json()},
+        {"disk", answered ? usage_json(reply->second.disk()) : ordered_json()},
+        {"memory", answered ? usage_json(reply->second.memory()) : ordered_json()},
+        {"uptime_s", answered && reply->second.has_uptime_s()
+                         ? ordered_json(reply->second.uptime_s())
+                         : ordered_json()},
         {"incarnation", heard != nullptr ? ordered_json(heard->incarnation) : ordered_json()},
         {"since_s",
          heard != nullptr ? ordered_json(seconds_since(runtime, heard->since)) : ordered_json()},

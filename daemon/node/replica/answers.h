@@ -19,6 +19,7 @@ struct Asker {
   Address address{};
   uint64_t epoch = 0;
   int64_t sent_us = 0;  // as in pb::Batch; 0 once the request has waited for more than the disk
+  bool has_met_lock = false;  // as in pb::BatchReply
 };
 
 class Answers {
@@ -39,6 +40,7 @@ class Answers {
     if (tiny_.empty() && others_.empty()) return;
     reply.set_epoch(cluster.view->epoch());
     reply.set_sent_us(to.sent_us);
+    reply.set_has_met_lock(to.has_met_lock);
     reply.set_disk_free(room.free);
     reply.set_disk_reserve(static_cast<uint32_t>(room.reserve));
     reply.set_is_disk_low(room.is_low);

@@ -202,6 +202,7 @@ void Replica::wait(Promises::KeyId key, const Asker& asker, const Entry& entry, 
     at->since = runtime_.now.at;
   } else {
     Waiter waiter{asker, entry.head, std::string(entry.key), runtime_.now.at};
+    waiter.asker.has_met_lock = true;
     if (is_read) {
       line.reads.push_back(std::move(waiter));
     } else {

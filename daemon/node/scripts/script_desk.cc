@@ -211,6 +211,7 @@ InnerRequests::Then ScriptDesk::publishing_for(RequestId id) {
         return;
       }
     }
+    runtime_.note_time_spent(id, runtime_.inner.time_spent());
     runtime_.reply(id, std::move(reply));
   };
 }

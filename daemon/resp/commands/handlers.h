@@ -183,7 +183,5 @@ bool answer_as_sentinel(const Command* command, const Arguments& arguments, Conn
                         Action& action);
 // Where the connection comes from.
 Address client_of(const Connection& connection);
-// The patterns of the keys, and channels, that the user may see.
-node::VisibleKeys keys_of(const UserPtr& user);
 
 }  // namespace torc::resp

@@ -63,10 +63,6 @@ void begin_scan(const Arguments& arguments, bool is_exhaustive, Connection& conn
 
 }  // namespace
 
-node::VisibleKeys keys_of(const UserPtr& user) {
-  return user && !user->may_use_all() ? node::VisibleKeys(user, &user->keys) : nullptr;
-}
-
 namespace handlers {
 
 void flush(const Arguments& arguments, Connection& connection, Action& action) {

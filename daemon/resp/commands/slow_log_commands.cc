@@ -19,9 +19,10 @@ namespace {
 
 constexpr auto kSlowLogHelp = std::to_array<std::string_view>({
     "SLOWLOG shows the slow commands of this daemon, with their waits for other daemons.",
-    "GET [<count>]",
+    "GET [<count> [WITHTIMES]]",
     "    The newest entries: 10, or <count>, or all for -1. Each has an id, the Unix time, the",
-    "    microseconds, the command, and the client's address and name.",
+    "    microseconds, the command, and the client's address and name. WITHTIMES adds the",
+    "    microseconds of waiting for a key, of waiting for daemons and disks, and of running.",
     "LEN",
     "    The number of entries.",
     "RESET",
@@ -48,10 +49,10 @@ constexpr const char* kNotInTransaction =
 
 using WhichLog = SlowLog* CommandLogs::*;
 
-void write_entries(const std::vector<SlowCommand>& commands, ReplyWriter& writer) {
+void write_entries(const std::vector<SlowCommand>& commands, bool with_times, ReplyWriter& writer) {
   writer.array(commands.size());
   for (const SlowCommand& command : commands) {
-    writer.array(6);
+    writer.array(with_times ? 9 : 6);
     writer.integer(static_cast<int64_t>(command.id));
     writer.integer(command.unix_seconds);
     writer.integer(static_cast<int64_t>(command.amount));
@@ -59,6 +60,10 @@ void write_entries(const std::vector<SlowCommand>& commands, ReplyWriter& writer
     for (const std::string& word : command.words) writer.bulk(word);
     writer.bulk(command.remote);
     writer.bulk(command.client_name);
+    if (!with_times) continue;
+    writer.integer(static_cast<int64_t>(command.times.key_us));
+    writer.integer(static_cast<int64_t>(command.times.daemons_us));
+    writer.integer(static_cast<int64_t>(command.times.running_us));
   }
 }
 
@@ -98,7 +103,7 @@ void answer_help(std::span<const std::string_view> lines, const Connection& conn
 
 // `what` is get, len or reset; only the first has a count.
 void answer_about(std::string_view type, std::string_view what, std::string_view count_text,
-                  const Connection& connection, Action& action) {
+                  bool with_times, const Connection& connection, Action& action) {
   const std::optional<int64_t> count = what == "get" ? parse_integer(count_text) : 0;
   if (!count || *count < -1)
     return answer_error("ERR count should be greater than or equal to -1", action);
@@ -112,7 +117,7 @@ void answer_about(std::string_view type, std::string_view what, std::string_view
   ReplyWriter writer(action.answer, connection.protocol);
   if (what == "get")
     return write_entries(log->newest(*count == -1 ? SIZE_MAX : static_cast<size_t>(*count)),
-                         writer);
+                         with_times, writer);
   if (what == "len") return writer.integer(static_cast<int64_t>(log->size()));
   log->clear();
   action.is_audited = true;
@@ -126,10 +131,13 @@ namespace handlers {
 void slowlog(const Arguments& arguments, Connection& connection, Action& action) {
   const std::string what = subcommand_of(arguments, "SLOWLOG", action);
   if (what.empty()) return;
-  if (arguments.size() > (what == "get" ? 3U : 2U))
+  const bool with_times =
+      what == "get" && arguments.size() == 4 && equals_word(arguments[3], "WITHTIMES");
+  if (!with_times && arguments.size() > (what == "get" ? 3U : 2U))
     return answer_wrong_arity("slowlog|" + what, action);
   if (what == "help") return answer_help(kSlowLogHelp, connection, action);
-  answer_about("slow", what, arguments.size() == 3 ? arguments[2] : "10", connection, action);
+  answer_about("slow", what, arguments.size() >= 3 ? arguments[2] : "10", with_times, connection,
+               action);
 }
 
 void commandlog(const Arguments& arguments, Connection& connection, Action& action) {
@@ -139,7 +147,7 @@ void commandlog(const Arguments& arguments, Connection& connection, Action& acti
     return answer_help(kCommandLogHelp, connection, action);
   if (what == "help" || arguments.size() != (what == "get" ? 4U : 3U))
     return answer_wrong_arity("commandlog|" + what, action);
-  answer_about(arguments[arguments.size() - 1], what, arguments[2], connection, action);
+  answer_about(arguments[arguments.size() - 1], what, arguments[2], false, connection, action);
 }
 
 // name value ...; all are set, or none.

@@ -187,13 +187,14 @@ void ClientConnection::on_audited(std::string_view words) {
   spdlog::info("user {} at {} asks for: {}", settings().user_name(), remote(), words);
 }
 
-void ClientConnection::on_reply(node::RequestId id, node::Reply&& reply) {
+void ClientConnection::on_reply(node::RequestId id, node::Reply&& reply,
+                                const node::TimeSpent& spent) {
   if (!std::holds_alternative<node::MessageReply>(reply)) {
     assert(running_ > 0);
     --running_;
     is_blocked_ = false;
   }
-  session_.on_reply(id, std::move(reply));
+  session_.on_reply(id, std::move(reply), spent);
   mark_dirty();
 }
 

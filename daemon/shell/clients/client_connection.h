@@ -74,7 +74,7 @@ class ClientConnection : private resp::SessionEnv {
                    Owner& owner, resp::Budget& budget, resp::CommandCounts& counts);
 
   bool start_reading();
-  void on_reply(node::RequestId id, node::Reply&& reply);
+  void on_reply(node::RequestId id, node::Reply&& reply, const node::TimeSpent& spent);
   void on_login(resp::LoginResult result);
   // REQUIRES: not kNone.
   void stop(ClientStop step);

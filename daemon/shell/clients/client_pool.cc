@@ -102,10 +102,10 @@ void ClientPool::answer_surveys() {
   }
 }
 
-void ClientPool::on_reply(node::RequestId id, node::Reply&& reply) {
+void ClientPool::on_reply(node::RequestId id, node::Reply&& reply, const node::TimeSpent& spent) {
   if (auto* const message = std::get_if<node::MessageReply>(&reply)) messages_.count(*message);
-  if (server_) return server_->on_reply(id, std::move(reply));
-  threads_[node::connection_of(id) % threads_.size()]->on_reply(id, std::move(reply));
+  if (server_) return server_->on_reply(id, std::move(reply), spent);
+  threads_[node::connection_of(id) % threads_.size()]->on_reply(id, std::move(reply), spent);
 }
 
 void ClientPool::flush() {

@@ -43,13 +43,14 @@ class ClientPool {
     totals_.slot_masters = std::move(masters);
   }
 
-  void on_reply(node::RequestId id, node::Reply&& reply);
+  void on_reply(node::RequestId id, node::Reply&& reply, const node::TimeSpent& spent);
   // Writes ready output, or passes it on. Call once per turn of the loop.
   void flush();
 
   // Has all servers carry out the order. `then` is called in a later turn of the loop.
   void select(const pb::ClientsOrder& order, std::function<void(pb::ClientsReply)> then);
   SharedMonitorFeed& monitor_feed() { return monitor_feed_; }
+  const SharedSlowLog& slow_log() const { return totals_.slow_log; }
   ClientStats stats() const;
 
  private:

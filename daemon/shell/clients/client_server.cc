@@ -117,7 +117,7 @@ void ClientServer::on_client_command(node::RequestId id, node::Request&& request
   sink_.on_command(id, std::move(request));
 }
 
-void ClientServer::on_reply(node::RequestId id, node::Reply&& reply) {
+void ClientServer::on_reply(node::RequestId id, node::Reply&& reply, const node::TimeSpent& spent) {
   const auto* const message = std::get_if<node::MessageReply>(&reply);
   const auto at = connections_.find(node::connection_of(id));
   if (message != nullptr && message->publication->invalidation().source() != 0) {
@@ -129,7 +129,7 @@ void ClientServer::on_reply(node::RequestId id, node::Reply&& reply) {
                                                  .redirect = node::connection_of(id)});
     }
   }
-  if (at != connections_.end()) return at->second->on_reply(id, std::move(reply));
+  if (at != connections_.end()) return at->second->on_reply(id, std::move(reply), spent);
   if (message == nullptr) on_reply_to_closed(node::connection_of(id));
 }
 

@@ -88,6 +88,13 @@ struct ClientTotals {
 // Connections by their ids, each with its line if the order is for a list.
 using SelectedClients = std::map<uint32_t, std::string>;
 
+// A reply of the Node on its way to a client.
+struct ClientReply {
+  node::RequestId id;
+  node::Reply reply;
+  node::TimeSpent spent;
+};
+
 class CommandSink {
  public:
   virtual ~CommandSink() = default;
@@ -115,7 +122,7 @@ class ClientServer : private ClientConnection::Owner {
   // A client that was accepted.
   void add(UvHandle<uv_tcp_t> socket);
 
-  void on_reply(node::RequestId id, node::Reply&& reply);
+  void on_reply(node::RequestId id, node::Reply&& reply, const node::TimeSpent& spent = {});
   // Carries out the order, and returns the connections that it has met.
   SelectedClients select(const pb::ClientsOrder& order);
   // Writes ready output and ends finished connections. Call once per turn of the loop.

@@ -124,7 +124,7 @@ void ClientThread::on_wake() {
     if (auto handle = adopt_socket(&loop_, socket, this)) server_->add(std::move(handle));
   }
   totals_.arriving -= sockets.size();
-  for (auto& [id, reply] : replying_) server_->on_reply(id, std::move(reply));
+  for (auto& [id, reply, spent] : replying_) server_->on_reply(id, std::move(reply), spent);
   replying_.clear();
   for (auto& selection : selections) selection();
   if (!selections.empty()) wake_main_();

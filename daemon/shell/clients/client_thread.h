@@ -34,8 +34,8 @@ class ClientThread final : private CommandSink {
 
   // A client that was accepted. The thread closes the socket.
   void add(uv_os_sock_t socket);
-  void on_reply(node::RequestId id, node::Reply&& reply) {
-    replies_.emplace_back(id, std::move(reply));
+  void on_reply(node::RequestId id, node::Reply&& reply, const node::TimeSpent& spent) {
+    replies_.emplace_back(id, std::move(reply), spent);
   }
   // As ClientServer::select.
   std::future<SelectedClients> select(const pb::ClientsOrder& order);
@@ -49,7 +49,7 @@ class ClientThread final : private CommandSink {
   ClientStats stats() const;
 
  private:
-  using Replies = std::vector<std::pair<node::RequestId, node::Reply>>;
+  using Replies = std::vector<ClientReply>;
   using Selections = std::vector<std::packaged_task<SelectedClients()>>;
 
   void run();

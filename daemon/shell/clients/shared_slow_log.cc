@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <ctime>
+#include <functional>
 #include <utility>
 
 namespace torc::shell {
@@ -31,6 +32,14 @@ std::vector<resp::SlowCommand> SharedSlowLog::newest(size_t count) const {
   const std::lock_guard lock(mutex_);
   const auto taken = static_cast<std::ptrdiff_t>(std::min(count, commands_.size()));
   return {commands_.begin(), commands_.begin() + taken};
+}
+
+std::vector<resp::SlowCommand> SharedSlowLog::largest(size_t count) const {
+  const std::lock_guard lock(mutex_);
+  std::vector<resp::SlowCommand> found(std::min(count, commands_.size()));
+  std::ranges::partial_sort_copy(commands_, found, std::greater(), &resp::SlowCommand::amount,
+                                 &resp::SlowCommand::amount);
+  return found;
 }
 
 size_t SharedSlowLog::size() const {

@@ -26,6 +26,9 @@ class SharedSlowLog final : public resp::SlowLog {
   size_t size() const override;
   void clear() override;
 
+  // Returns at most so many entries, the one with the largest amount first.
+  std::vector<resp::SlowCommand> largest(size_t count) const;
+
  private:
   std::atomic<int64_t> threshold_;
   std::atomic<uint32_t> max_len_;

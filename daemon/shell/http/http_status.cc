@@ -39,7 +39,15 @@ HttpPage denial_page(int code) {
   return {code, kPlain, std::string(node::kLacksUsersWords) + "\n"};
 }
 
-HttpPage page_of(StatusBoard& board, std::string_view method, std::string_view path) {
+HttpPage answer_page(StatusBoard& board, node::Request request) {
+  auto json = board.ask(std::move(request), kStatusWait);
+  if (board.is_denied()) return denial_page(403);  // the members' answers may have told of users
+  if (!json) return {503, kPlain, json.error() + "\n"};
+  return {200, "application/json", *std::move(json) + "\n"};
+}
+
+HttpPage page_of(StatusBoard& board, std::string_view method, std::string_view path,
+                 const node::VisibleKeys& visible = {}) {
   if (method != "GET" && method != "HEAD")
     return {405, kPlain, "only GET and HEAD are answered here\n"};
   if (board.is_denied() && path != "/healthz") return denial_page(path == "/readyz" ? 503 : 403);
@@ -58,12 +66,9 @@ HttpPage page_of(StatusBoard& board, std::string_view method, std::string_view p
     if (node.ready || node.partitions_unavailable > 0) why += node.service + "\n";
     return {503, kPlain, std::move(why)};
   }
-  if (path == "/status") {
-    auto status = board.ask_status(kStatusWait);
-    if (board.is_denied()) return denial_page(403);  // the members' answers may have told of users
-    if (!status) return {503, kPlain, status.error() + "\n"};
-    return {200, "application/json", *std::move(status) + "\n"};
-  }
+  if (path == "/status") return answer_page(board, node::StatusRequest{});
+  if (path == "/hotkeys") return answer_page(board, node::HotKeysRequest{visible});
+  if (path == "/slowlog") return {200, "application/json", board.slowest_commands() + "\n"};
   if (path == "/metrics") {
     return {200, "text/plain; version=0.0.4; charset=utf-8",
             metrics_text(*snapshot, read_process_figures())};
@@ -75,7 +80,8 @@ HttpPage page_of(StatusBoard& board, std::string_view method, std::string_view p
     return {200, kPlain, std::move(lines)};
   }
   if (path == "/") return {200, "text/html; charset=utf-8", std::string(kPage)};
-  return {404, kPlain, "here are / /healthz /readyz /status /metrics /traffic /log\n"};
+  return {404, kPlain,
+          "here are / /healthz /readyz /status /metrics /traffic /hotkeys /slowlog /log\n"};
 }
 
 // "user:password" of a header like "Basic dXNlcjpwYXNzd29yZA==".
@@ -109,8 +115,8 @@ std::shared_ptr<const void> HttpStatus::Quota::take(const std::string& host) {
 
 HttpServer::Answer HttpStatus::answer(const HttpRequest& request) {
   const bool is_probe = request.path == "/healthz" || request.path == "/readyz";
-  const bool is_remote = !is_public_ && !request.is_from_loopback;
-  if (is_remote || !is_own_host(request.host_header, names_)) {
+  const bool is_remote = !access_.is_public && !request.is_from_loopback;
+  if (is_remote || !is_own_host(request.host_header, access_.names)) {
     // Before any login: a password must not be asked for over a network without TLS, nor for a
     // stranger's web page.
     if (!is_probe && is_remote) return HttpPage{403, kPlain, kProbesOnlyWords};
@@ -127,7 +133,8 @@ HttpServer::Answer HttpStatus::answer(const HttpRequest& request) {
       page.body = page.code == 200 ? "ready\n" : "not ready\n";
     return page;
   }
-  if (is_probe || accounts_ == nullptr) return serve(request);
+  if (is_probe) return serve(request);
+  if (accounts_ == nullptr) return answer_without_users(request);
   const auto credentials = credentials_of(request.authorization);
   const size_t colon = credentials ? credentials->find(':') : std::string::npos;
   if (colon == std::string::npos) return refusal_page(401);
@@ -151,18 +158,33 @@ HttpServer::Answer HttpStatus::answer(const HttpRequest& request) {
 
 HttpServer::Answer HttpStatus::answer_user(const HttpRequest& request, const resp::UserPtr& user) {
   if (!user) return refusal_page(401);
+  if (request.path == "/slowlog" && !(user->is_admin && user->may_read && user->may_use_all())) {
+    return HttpPage{
+        403, kPlain,
+        "the slow log shows values, and needs the rights 'admin' and 'read' and the keys '*'\n"};
+  }
   const bool may_see = user->may_read && (request.path != "/log" || user->may_use_all());
-  return may_see ? serve(request) : refusal_page(403);
+  return may_see ? serve(request, resp::keys_of(user)) : refusal_page(403);
 }
 
-HttpServer::Answer HttpStatus::serve(const HttpRequest& request) {
-  // One waits for the members, the other reads /proc.
-  const bool is_slow = request.path == "/status" || request.path == "/metrics";
+HttpServer::Answer HttpStatus::answer_without_users(const HttpRequest& request) {
+  const bool shows_keys = request.path == "/hotkeys" || request.path == "/slowlog";
+  if (shows_keys && access_.clients_need_certificate)
+    return HttpPage{403, kPlain, "keys and commands are only for clients with a certificate\n"};
+  if (shows_keys && access_.clients_are_local && !request.is_from_loopback)
+    return HttpPage{403, kPlain, "keys and commands are only for clients on this machine\n"};
+  return serve(request);
+}
+
+HttpServer::Answer HttpStatus::serve(const HttpRequest& request, node::VisibleKeys visible) {
+  // The first two wait for the event loop, and the metrics read /proc.
+  const bool is_slow =
+      request.path == "/status" || request.path == "/hotkeys" || request.path == "/metrics";
   if (!is_slow) return page_of(board_, request.method, request.path);
   auto place = statuses_.take(request.host);
   if (place == nullptr) return refusal_page(503);
-  return [this, request, held = std::move(place)] {
-    return page_of(board_, request.method, request.path);
+  return [this, request, keys = std::move(visible), held = std::move(place)] {
+    return page_of(board_, request.method, request.path, keys);
   };
 }
 
@@ -179,10 +201,9 @@ void HttpStatus::log_refusal(const std::string& host, std::string_view why) {
 }
 
 std::expected<std::unique_ptr<HttpStatus>, std::string> HttpStatus::open(
-    const Address& address, StatusBoard& board, std::shared_ptr<Accounts> accounts, bool is_public,
-    std::vector<std::string> names) {
-  std::unique_ptr<HttpStatus> http(
-      new HttpStatus(board, std::move(accounts), is_public, std::move(names)));
+    const Address& address, StatusBoard& board, std::shared_ptr<Accounts> accounts,
+    HttpAccess access) {
+  std::unique_ptr<HttpStatus> http(new HttpStatus(board, std::move(accounts), std::move(access)));
   auto server = HttpServer::open(address, [status = http.get()](const HttpRequest& request) {
     return status->answer(request);
   });

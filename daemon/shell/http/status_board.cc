@@ -1,17 +1,36 @@
 #include "daemon/shell/http/status_board.h"
 
+#include <ctime>
 #include <utility>
 
 #include "daemon/resp/command_counts.h"
+#include "daemon/resp/commands.h"
+#include "daemon/shell/http/activity_json.h"
 
 namespace torc::shell {
 namespace {
+
+// Tools ask for TORC.STATUS until a starting daemon has one. Those refusals are no trouble of any
+// program, so they are left out.
+resp::ErrorCounts errors_of(const ClientStats& clients) {
+  const auto status_number =
+      static_cast<size_t>(resp::find_command("TORC.STATUS") - resp::commands().data()) + 1;
+  resp::ErrorCounts errors;
+  if (clients.refused > 0) errors["ERR"] = clients.refused;
+  for (size_t number = 0; number < clients.by_command.size(); ++number) {
+    for (const auto& [word, count] : clients.by_command[number].errors_by_word) {
+      const bool is_refusal = word == "UNAVAILABLE" || word == "LOADING";
+      if (number != status_number || !is_refusal) errors[word] += count;
+    }
+  }
+  return errors;
+}
 
 Traffic traffic_of(const ClientStats& clients) {
   const resp::CommandTotals totals = resp::totals_of(clients.by_command);
   return {.reads = totals.reads.requests,
           .writes = totals.writes.requests,
-          .errors = totals.all.errors + clients.refused,
+          .errors = errors_of(clients),
           .read_latency = totals.reads.latency,
           .write_latency = totals.writes.latency};
 }
@@ -29,6 +48,12 @@ void StatusBoard::publish(const MetricsSnapshot& snapshot) {
 std::string StatusBoard::traffic() const {
   const std::lock_guard lock(mutex_);
   return traffic_.to_json();
+}
+
+std::string StatusBoard::slowest_commands() const {
+  constexpr size_t kShownMax = 10;
+  if (slow_log_ == nullptr) return "[]";
+  return slow_commands_json(slow_log_->largest(kShownMax), std::time(nullptr));
 }
 
 std::vector<StatusBoard::Question> StatusBoard::take_questions() {
@@ -54,8 +79,9 @@ bool StatusBoard::is_alive(std::chrono::steady_clock::duration age) const {
   return snapshot_ != nullptr && std::chrono::steady_clock::now() - published_at_ < age;
 }
 
-StatusBoard::Answer StatusBoard::ask_status(std::chrono::milliseconds wait) {
-  auto question = std::make_shared<std::promise<Answer>>();
+StatusBoard::Answer StatusBoard::ask(node::Request request, std::chrono::milliseconds wait) {
+  auto question = std::make_shared<OpenRequest>();
+  question->request = std::move(request);
   std::future<Answer> answer = question->get_future();
   {
     const std::lock_guard lock(mutex_);

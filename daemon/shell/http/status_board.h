@@ -39,12 +39,17 @@ class StatusBoard {
  public:
   // JSON, or the reason why there is none.
   using Answer = std::expected<std::string, std::string>;
-  using Question = std::shared_ptr<std::promise<Answer>>;
+  struct OpenRequest : std::promise<Answer> {
+    node::Request request;
+  };
+  using Question = std::shared_ptr<OpenRequest>;
   static constexpr size_t kQuestionsMax = 16;
 
   // `wake` makes the loop call take_questions(); it is called from any thread until close().
   explicit StatusBoard(std::function<void()> wake) : wake_(std::move(wake)) {}
 
+  // The loop, before HTTP begins: names the slow log, which must outlive the HTTP threads.
+  void show(const SharedSlowLog& slow_log) { slow_log_ = &slow_log; }
   // The loop: publishes a snapshot, which also shows that the loop is running.
   void publish(const MetricsSnapshot& snapshot);
   // The loop: takes the requests since the last call.
@@ -62,11 +67,14 @@ class StatusBoard {
   bool is_denied() const { return is_denied_; }
   // HTTP: the last quarter of an hour, as TrafficHistory tells it.
   std::string traffic() const;
-  // HTTP: the answer to TORC.STATUS.
-  Answer ask_status(std::chrono::milliseconds wait);
+  // HTTP: the slowest entries of the slow log, as slow_commands_json() tells them.
+  std::string slowest_commands() const;
+  // HTTP: the answer to a StatusRequest or a HotKeysRequest.
+  Answer ask(node::Request request, std::chrono::milliseconds wait);
 
  private:
   const std::function<void()> wake_;
+  const SharedSlowLog* slow_log_ = nullptr;
   std::atomic<bool> is_denied_ = false;
   mutable std::mutex mutex_;
   std::shared_ptr<const MetricsSnapshot> snapshot_;

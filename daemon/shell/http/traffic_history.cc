@@ -40,6 +40,12 @@ void add_figures(ordered_json& json, const std::string& kind, uint64_t count,
   json[kind + "_p99_ms"] = ms(0.99);
 }
 
+resp::ErrorCounts errors_since(resp::ErrorCounts now, const resp::ErrorCounts& earlier) {
+  for (const auto& [word, count] : earlier) now[word] -= count;
+  std::erase_if(now, [](const auto& entry) { return entry.second == 0; });
+  return now;
+}
+
 }  // namespace
 
 void TrafficHistory::add(Time now, const Traffic& traffic) {
@@ -56,7 +62,7 @@ void TrafficHistory::end_step(Time at) {
   steps_.push_back({std::chrono::duration<double>(at - began_).count(),
                     {.reads = latest_.reads - last_.reads,
                      .writes = latest_.writes - last_.writes,
-                     .errors = latest_.errors - last_.errors,
+                     .errors = errors_since(latest_.errors, last_.errors),
                      .read_latency = latest_.read_latency.since(last_.read_latency),
                      .write_latency = latest_.write_latency.since(last_.write_latency)}});
   if (steps_.size() > kStepsMax) steps_.pop_front();
@@ -68,12 +74,18 @@ void TrafficHistory::end_step(Time at) {
 std::string TrafficHistory::to_json() const {
   ordered_json steps = ordered_json::array();
   uint64_t errors = 0;
+  resp::ErrorCounts errors_by_word;
   for (const auto& [seconds, traffic] : steps_) {
-    ordered_json step = {{"errors_per_s", rate_of(traffic.errors, seconds)}};
+    uint64_t step_errors = 0;
+    for (const auto& [word, count] : traffic.errors) {
+      step_errors += count;
+      errors_by_word[word] += count;
+    }
+    ordered_json step = {{"errors_per_s", rate_of(step_errors, seconds)}};
     for (const TrafficKind& kind : kTrafficKinds)
       add_figures(step, kind.name, traffic.*kind.count, traffic.*kind.latency, seconds);
     steps.push_back(std::move(step));
-    errors += traffic.errors;
+    errors += step_errors;
   }
   ordered_json now = ordered_json::object();
   for (const TrafficKind& kind : kTrafficKinds) {
@@ -93,7 +105,8 @@ std::string TrafficHistory::to_json() const {
   return ordered_json{{"step_s", kStep.count()},
                       {"steps", std::move(steps)},
                       {"now", std::move(now)},
-                      {"errors", errors}}
+                      {"errors", errors},
+                      {"errors_by_word", errors_by_word}}
       .dump();
 }
 

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "daemon/node/base/util/latency.h"
+#include "daemon/resp/command_counts.h"
 
 namespace torc::shell {
 
@@ -16,7 +17,7 @@ namespace torc::shell {
 struct Traffic {
   uint64_t reads = 0;
   uint64_t writes = 0;
-  uint64_t errors = 0;  // replies, to any command
+  resp::ErrorCounts errors{};  // replies, to any command
   node::Latency read_latency{};
   node::Latency write_latency{};
 };
@@ -30,10 +31,10 @@ class TrafficHistory {
   // To be called several times in each step. Steps without a call are empty: the daemon has
   // stalled.
   void add(Time now, const Traffic& traffic);
-  // {"step_s", "steps": [{"reads_per_s", ..., "read_p50_ms", ...}, ...], "now", "errors"}. The
-  // oldest step is first; a duration is null where none was measured. "now" is like the last step,
-  // but one with at most one request is averaged with such steps before it, for up to a minute.
-  // "errors" counts those of all steps.
+  // {"step_s", "steps": [{"reads_per_s", ..., "read_p50_ms", ...}, ...], "now", "errors",
+  // "errors_by_word"}. The oldest step is first; a duration is null where none was measured. "now"
+  // is like the last step, but one with at most one request is averaged with such steps before it,
+  // for up to a minute. The last two count the errors of all steps.
   std::string to_json() const;
 
  private:

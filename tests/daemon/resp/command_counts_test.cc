@@ -31,6 +31,19 @@ struct CountedTalk {
   }
 };
 
+TEST_CASE("command counts: errors by their first word, which is never a value or one too many") {
+  CommandCount count;
+  for (const char* const error : {"-OOM full\r\n", "-OOM\r\n", "-alice@example.org\r\n", "-\r\n"})
+    count.add(error, {});
+  CHECK(count.errors_by_word == ErrorCounts{{"OOM", 2}, {"other", 2}});
+  for (size_t letters = 1; letters <= kErrorWordsMax; ++letters)
+    count.add("-" + std::string(letters, 'A') + "\r\n", {});
+  count.add("-OOM\r\n", {});
+  CHECK(count.errors_by_word.size() == kErrorWordsMax);
+  CHECK(count.errors_by_word["other"] == 4);
+  CHECK(count.errors_by_word["OOM"] == 3);
+}
+
 TEST_CASE("command counts: answers, errors, hits and misses, each under its command") {
   CountedTalk talk;
   talk.say({"SET", "a", "1"});

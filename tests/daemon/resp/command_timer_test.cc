@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+#include <array>
+#include <chrono>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -82,6 +84,56 @@ TEST_CASE("slow log: no password is in it") {
   talk.say(secrets + "MULTI\r\n" + secrets + "DISCARD\r\n");
   REQUIRE(log.added.size() == 1);
   CHECK(log.added[0].words == Words{"DISCARD"});
+}
+
+struct SpentTalk {
+  using Parts = std::array<uint64_t, 3>;
+  FakeSlowLog log;
+  Talk talk{{}, false, nullptr, &log};
+
+  // Answers the oldest request after so long, with what the Node says that it has spent.
+  void answer(uint64_t after_ms, int key_ms, int running_ms) {
+    log.now += 1000 * after_ms;
+    FakeNode::Running running = talk.node.take(0);
+    talk.session.on_reply(
+        running.id, std::move(running.reply).value(),
+        {std::chrono::milliseconds(key_ms), std::chrono::milliseconds(running_ms)});
+  }
+  // Returns the milliseconds of an entry for a key, for daemons, and of running.
+  Parts parts(size_t entry) const {
+    const SlowTimes& times = log.added.at(entry).times;
+    return {times.key_us / 1000, times.daemons_us / 1000, times.running_us / 1000};
+  }
+};
+
+TEST_CASE_FIXTURE(SpentTalk, "slow log: the time that the Node does not explain went to daemons") {
+  talk.session.on_bytes("INCR a\r\n");
+  answer(100, 30, 20);
+  CHECK(parts(0) == Parts{30, 50, 20});
+  talk.take();
+  CHECK(talk.say("SLOWLOG GET 1\r\n").starts_with("*1\r\n*6\r\n"));
+  const std::string with_times = talk.say("SLOWLOG GET 1 WITHTIMES\r\n");
+  CHECK(with_times.starts_with("*1\r\n*9\r\n"));
+  CHECK(with_times.ends_with(":30000\r\n:50000\r\n:20000\r\n"));
+  CHECK(talk.say("SLOWLOG GET 1 WITHOUT\r\n").starts_with("-ERR"));
+}
+
+TEST_CASE_FIXTURE(SpentTalk, "slow log: a wait that a batch shares counts for its first command") {
+  talk.session.on_bytes("INCR a\r\nINCR b\r\n");
+  answer(100, 90, 0);
+  answer(20, 90, 0);
+  CHECK(parts(0) == Parts{90, 10, 0});
+  CHECK(parts(1) == Parts{0, 20, 0});
+
+  talk.session.on_bytes("INCR c\r\n");
+  answer(20, 15, 0);
+  CHECK(parts(2) == Parts{15, 5, 0});
+}
+
+TEST_CASE_FIXTURE(SpentTalk, "slow log: the parts never exceed the duration") {
+  talk.session.on_bytes("INCR a\r\n");
+  answer(20, 15, 12);
+  CHECK(parts(0) == Parts{8, 0, 12});
 }
 
 struct TimedTalk {

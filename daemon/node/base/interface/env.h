@@ -11,6 +11,7 @@
 #include "daemon/node/base/interface/channel.h"
 #include "daemon/node/base/interface/request.h"
 #include "daemon/node/base/interface/slot_masters.h"
+#include "daemon/node/base/interface/time_spent.h"
 #include "daemon/node/base/proto/peer.pb.h"
 #include "membership/address.h"
 #include "membership/instant.h"
@@ -56,6 +57,11 @@ class Env {
   virtual void submit(storage::StorageRequest request) = 0;
   // Once for each request, and for each message to a subscriber (MessageReply).
   virtual void answer(RequestId request, Reply reply) = 0;
+  // Called just before answer(), for a request on keys.
+  virtual void note_time_spent(RequestId /*request*/, const TimeSpent& /*spent*/) {}
+  // The time of an input stands still while the Node works. This clock goes on, so that the Node
+  // can measure that work. No decision may depend on it.
+  virtual Instant read_stopwatch() { return {}; }
   virtual uint64_t random() = 0;
   // Answered by Node::on_clients_selected with the same asker. Only called if some daemon of the
   // cluster is given a ClientsRequest.
@@ -68,6 +74,8 @@ class Env {
   }
   // Fills in what only the server of the clients knows.
   virtual void describe_clients(InfoRequest& /*info*/) const {}
+  // Fills in the use of the disk and of memory, which only the shell knows.
+  virtual void describe_resources(pb::StatusReply& /*reply*/) const {}
   // The clients of the cluster port go by this table from now on. Only called if there is that
   // port.
   virtual void set_slot_masters(const std::shared_ptr<const SlotMasters>& /*masters*/) {}

@@ -8,12 +8,21 @@ void InnerRequests::ask(Request request, Instant deadline, Then then) {
 
 RequestId InnerRequests::expect(Then then) {
   const RequestId id = first_request_of(kInnerConnection) | ++last_request_;
-  running_.emplace(id, std::move(then));
+  running_.emplace(id, Running{std::move(then)});
   return id;
 }
 
 void InnerRequests::pass_replies_on() {
-  for (auto& [id, reply] : std::exchange(replies_, {})) running_.extract(id).mapped()(reply);
+  for (auto& [id, reply] : std::exchange(replies_, {})) {
+    const auto running = running_.extract(id);
+    time_spent_ = running.mapped().spent;
+    running.mapped().then(reply);
+  }
+}
+
+void InnerRequests::note_time_spent(RequestId id, const TimeSpent& spent) {
+  if (const auto running = running_.find(id); running != running_.end())
+    running->second.spent = spent;
 }
 
 Deadlines::Handle InnerRequests::at(Instant time, std::function<void()> then) {

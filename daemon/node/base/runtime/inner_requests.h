@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "daemon/node/base/interface/request.h"
+#include "daemon/node/base/interface/time_spent.h"
 #include "daemon/node/base/runtime/deadlines.h"
 #include "daemon/node/base/runtime/part.h"
 
@@ -33,6 +34,10 @@ class InnerRequests final : public Part {
   // Calls `then`, unless the handle is cancelled before.
   Deadlines::Handle at(Instant time, std::function<void()> then);
   void cancel(Deadlines::Handle handle);
+  // Keeps where the time of a request has gone. The caller replies to it next.
+  void note_time_spent(RequestId id, const TimeSpent& spent);
+  // Returns that for the request whose `then` is being called.
+  const TimeSpent& time_spent() const { return time_spent_; }
 
   // For the Node: what it is to run, and what has come of it.
   bool is_idle() const { return asked_.empty() && replies_.empty(); }
@@ -42,6 +47,10 @@ class InnerRequests final : public Part {
   void on_deadline(uint64_t cookie) override;
 
  private:
+  struct Running {
+    Then then;
+    TimeSpent spent{};
+  };
   struct Timer {
     Deadlines::Handle handle;
     std::function<void()> then;
@@ -49,7 +58,8 @@ class InnerRequests final : public Part {
 
   Deadlines& deadlines_;
   std::vector<Asked> asked_;
-  std::unordered_map<RequestId, Then> running_;
+  std::unordered_map<RequestId, Running> running_;
+  TimeSpent time_spent_;
   std::vector<std::pair<RequestId, Reply>> replies_;
   std::map<uint64_t, Timer> timers_;
   uint32_t last_request_ = 0;

@@ -130,6 +130,11 @@ class Runtime {
     if (connection_of(id) == kInnerConnection) return inner.on_reply(id, std::move(reply));
     reply_hook ? reply_hook(id, std::move(reply)) : env.answer(id, std::move(reply));
   }
+  // Tells the same party where the time of its request has gone. The reply must follow at once.
+  void note_time_spent(RequestId id, const TimeSpent& spent) {
+    if (connection_of(id) == kInnerConnection) return inner.note_time_spent(id, spent);
+    env.note_time_spent(id, spent);
+  }
   // If it is set, it passes the replies on to the clients. Set by the Tracker.
   std::function<void(RequestId, Reply&&)> reply_hook{};
   // Answers a client's request for a key, and counts the outcome. An error counts in `outcomes`

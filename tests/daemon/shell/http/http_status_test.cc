@@ -109,6 +109,16 @@ TEST_CASE("http status: an IPv6 address is served") {
   CHECK(get(address, "/log").starts_with("HTTP/1.1 200"));
 }
 
+TEST_CASE("http status: no keys or commands where only a certificate guards the client port") {
+  StatusBoard board([] {});
+  const Address address = free_address();
+  const auto http = HttpStatus::open(address, board, nullptr, {.clients_need_certificate = true});
+  REQUIRE(http);
+  CHECK(get(address, "/hotkeys").starts_with("HTTP/1.1 403"));
+  CHECK(get(address, "/slowlog").starts_with("HTTP/1.1 403"));
+  CHECK(get(address, "/log").starts_with("HTTP/1.1 200"));
+}
+
 TEST_CASE("http status: health, metrics and traffic fail while the loop is stuck") {
   StatusBoard board([] {});
   const Address address = free_address();

@@ -3,10 +3,12 @@
 #include <doctest/doctest.h>
 
 #include <chrono>
+#include <nlohmann/json.hpp>
 #include <string>
 #include <thread>
 
 #include "daemon/resp/commands.h"
+#include "daemon/shell/http/activity_json.h"
 #include "daemon/shell/http/metrics_text.h"
 
 namespace torc::shell::status_board_test {
@@ -29,7 +31,7 @@ TEST_CASE("status board: a question wakes the loop and gets the loop's answer") 
     woken.get_future().wait();
     for (const auto& question : board.take_questions()) question->set_value("{}");
   });
-  const StatusBoard::Answer answer = board.ask_status(1h);
+  const StatusBoard::Answer answer = board.ask(node::StatusRequest{}, 1h);
   loop.join();
   REQUIRE(answer);
   CHECK(*answer == "{}");
@@ -37,7 +39,7 @@ TEST_CASE("status board: a question wakes the loop and gets the loop's answer") 
 
 TEST_CASE("status board: a loop that does not answer costs its asker only the wait") {
   StatusBoard board([] {});
-  const StatusBoard::Answer answer = board.ask_status(1ms);
+  const StatusBoard::Answer answer = board.ask(node::StatusRequest{}, 1ms);
   REQUIRE_FALSE(answer);
   CHECK(answer.error() == "the daemon did not answer in time");
   // The late answer is ignored.
@@ -46,9 +48,29 @@ TEST_CASE("status board: a loop that does not answer costs its asker only the wa
 
 TEST_CASE("status board: questions that nobody takes do not pile up") {
   StatusBoard board([] {});
-  for (size_t i = 0; i < StatusBoard::kQuestionsMax; ++i) CHECK_FALSE(board.ask_status(0ms));
-  CHECK(board.ask_status(1h).error() == "too many questions wait");
+  for (size_t i = 0; i < StatusBoard::kQuestionsMax; ++i)
+    CHECK_FALSE(board.ask(node::StatusRequest{}, 0ms));
+  CHECK(board.ask(node::StatusRequest{}, 1h).error() == "too many questions wait");
   CHECK(board.take_questions().size() == StatusBoard::kQuestionsMax);
+}
+
+TEST_CASE("status board: the slowest commands come first, also if they are not the newest") {
+  SharedSlowLog log({});
+  StatusBoard board([] {});
+  board.show(log);
+  for (const uint64_t us : {5, 12, 1, 2, 3, 4, 6, 7, 8, 9, 10, 11})
+    log.add({.amount = us, .words = {"GET", "\xff\n"}});
+  const auto shown = nlohmann::json::parse(board.slowest_commands());
+  REQUIRE(shown.size() == 10);
+  CHECK(shown.front()["us"] == 12);
+  CHECK(shown.back()["us"] == 3);
+  CHECK(shown.front()["words"][1] == "\\xff\\x0a");
+}
+
+TEST_CASE("hot keys: a long key is cut between two characters") {
+  const std::string beginning(255, 'k');
+  const auto shown = nlohmann::json::parse(hot_keys_json({{{beginning + "äö", 7}}}));
+  CHECK(shown[0]["key"] == beginning + "...");
 }
 
 TEST_CASE("status board: when the loop ends nobody is kept waiting and nobody is let in") {
@@ -58,9 +80,9 @@ TEST_CASE("status board: when the loop ends nobody is kept waiting and nobody is
     woken.get_future().wait();
     board.close();
   });
-  CHECK(board.ask_status(1h).error() == "the daemon is stopping");
+  CHECK(board.ask(node::StatusRequest{}, 1h).error() == "the daemon is stopping");
   loop.join();
-  CHECK(board.ask_status(1h).error() == "the daemon is stopping");
+  CHECK(board.ask(node::StatusRequest{}, 1h).error() == "the daemon is stopping");
 }
 
 TEST_CASE("metrics: every family is torc's own, has its help, and tells the snapshot's number") {

@@ -30,7 +30,7 @@ TEST_CASE("traffic history: steps hold what came in them, and the oldest goes") 
   CHECK(steps().empty());
   for (uint64_t step = 1; step <= TrafficHistory::kStepsMax + 5; ++step) {
     traffic.reads += 10 * step;
-    traffic.errors += 5;
+    traffic.errors["ERR"] += 5;
     traffic.read_latency.add(step == 1 ? 1'000 : 90, 10 * step);
     history.add(now + 1s, traffic);  // in the middle of a step
     now += TrafficHistory::kStep;
@@ -56,7 +56,7 @@ TEST_CASE("traffic history: rare requests have a rate and a duration, and a load
     history.add(now += TrafficHistory::kStep, traffic);
     return nlohmann::json::parse(history.to_json());
   };
-  traffic.errors = 1;  // before the first step
+  traffic.errors["ERR"] = 1;  // before the first step
   CHECK(step(0)["now"]["reads_per_s"] == 0);
   CHECK(step(1)["steps"][0]["reads_per_s"] == 0.2);
   const nlohmann::json quiet = step(0);
@@ -67,6 +67,22 @@ TEST_CASE("traffic history: rare requests have a rate and a duration, and a load
   CHECK(step(5000)["now"]["reads_per_s"] == 1000);
   CHECK(step(0)["now"]["reads_per_s"] == 0);
   CHECK(step(0)["errors"] == 1);
+}
+
+TEST_CASE("traffic history: errors are counted by their first word until their step goes") {
+  TrafficHistory history;
+  TrafficHistory::Time now{1h};
+  Traffic traffic;
+  const auto step = [&] {
+    history.add(now += TrafficHistory::kStep, traffic);
+    return nlohmann::json::parse(history.to_json())["errors_by_word"];
+  };
+  CHECK(step().empty());
+  traffic.errors = {{"OOM", 2}, {"TIMEOUT", 1}};
+  CHECK(step() == nlohmann::json{{"OOM", 2}, {"TIMEOUT", 1}});
+  traffic.errors["OOM"] += 3;
+  for (size_t i = 1; i < TrafficHistory::kStepsMax; ++i) step();
+  CHECK(step() == nlohmann::json{{"OOM", 3}});
 }
 
 // A daemon that reports each second.
