@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "daemon/node/base/interface/request.h"
+#include "daemon/node/base/interface/time_spent.h"
 #include "membership/instant.h"
 
 namespace torc::node {
@@ -75,6 +76,7 @@ struct Command {
   bool is_write_back = false;
   uint32_t place = 0;  // This is the command's index in its pipeline.
   uint32_t row = 0;    // This is the row of the command's key in its batch.
+  TimeSpent spent{};
 
   template <typename Kind>
   const Kind* as() const {

@@ -242,6 +242,8 @@ class Rounds final : public Part {
   Instant extended_until() const { return extended_until_; }
   // Returns the deadline that applies because a row waits for the lock of a command that runs long.
   Instant kept_waiting_until() const { return kept_waiting_until_; }
+  // Returns when an owner last told that another command had the key of an ask.
+  Instant met_lock_at() const { return met_lock_at_; }
   // Returns the error for a row that is still open at its deadline.
   ErrorReply overdue_error(const Row& row) const;
 
@@ -304,6 +306,7 @@ class Rounds final : public Part {
   Signal signal_{context_.scheduler};
   Instant extended_until_{};
   Instant kept_waiting_until_{};
+  Instant met_lock_at_{};
   // Rows that begin together share this ballot. It is 0 until the first of them takes one.
   std::optional<uint64_t> shared_ballot_;
   size_t open_ = 0;

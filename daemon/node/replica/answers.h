@@ -21,6 +21,7 @@ struct Asker {
   // The reply echoes this time of pb::Batch, so that the coordinator can measure the round trip. It
   // is set to 0 once the request has waited for anything but the disk.
   int64_t sent_us = 0;
+  bool has_met_lock = false;  // Another command had the key when an ask of the request came.
 };
 
 class Answers {
@@ -42,6 +43,7 @@ class Answers {
     if (tiny_.empty() && others_.empty()) return;
     reply.set_epoch(cluster.view->epoch());
     reply.set_sent_us(to.sent_us);
+    reply.set_has_met_lock(to.has_met_lock);
     reply.set_disk_free(room.free);
     reply.set_disk_reserve(static_cast<uint32_t>(room.reserve));
     reply.set_is_disk_low(room.is_low);
