@@ -3,6 +3,7 @@
 // which no client can name, and is an ordinary key to all that places, copies and purges. Pure.
 #pragma once
 
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -14,6 +15,7 @@ namespace torc::storage {
 
 using Database = uint32_t;
 constexpr Database kDatabases = 16;
+using DatabaseSet = std::bitset<kDatabases>;
 constexpr char kDatabaseKind = 'N';
 constexpr size_t kDatabasePrefixBytes = kReservedPrefix.size() + 2;
 

@@ -26,15 +26,15 @@ bool KeyCount::Known::is_done() const {
   return next == kPositionsEnd || is_damaged;
 }
 
-void KeyCount::Known::add(Database database, std::string_view encoded, uint64_t now_ms) {
-  if (is_bare_value(encoded)) return tally.add(database, {.keys = 1});
+void KeyCount::Known::add(std::string_view key, std::string_view encoded, uint64_t now_ms) {
   const auto record = RecordView::parse(encoded);
   if (!record || !record->is_live(now_ms)) return;
   const uint64_t expiry = record->expires_at();
   // A hash that only ends with its last field has no lifetime of its own.
   const tree::Lifetimes fields = lifetimes_of(*record);
-  tally.add(database,
-            {.keys = 1, .expiring = (fields.count != 0 ? fields.key_expiry_ms : expiry) != 0});
+  tally.add(database_of(key), {.keys = 1,
+                               .expiring = (fields.count != 0 ? fields.key_expiry_ms : expiry) != 0,
+                               .bytes = KeySize::of(key, *record).bytes});
   if (expiry != 0) until_ms = std::min(until_ms, expiry);
 }
 
@@ -131,7 +131,7 @@ void KeyCount::read_run(Engine& engine, uint32_t first, uint32_t last, uint64_t 
     if (is_cut) return false;
     work += std::max<uint64_t>(kWorkOfRecord, engine_key.size() + encoded.size());
     ++known_[at].records;
-    if (!is_internal(key->key)) known_[at].add(database_of(key->key), encoded, now_ms);
+    if (!is_internal(key->key)) known_[at].add(key->key, encoded, now_ms);
     return true;
   };
   const KeyRange from = partition_range(first, static_cast<uint32_t>(known_[first].next));

@@ -57,7 +57,7 @@ class KeyCount {
     uint64_t round = 0;              // the last count that has used it
 
     bool is_done() const;
-    void add(Database database, std::string_view encoded, uint64_t now_ms);
+    void add(std::string_view key, std::string_view encoded, uint64_t now_ms);
   };
 
   void forget_outdated(const CountKeys& request);

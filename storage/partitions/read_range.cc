@@ -38,6 +38,15 @@ void add_outline(RangeKeys& keys, const StoredRecord& stored, const ReadRange& r
   keys.add(stored.key.key, stored.encoded.substr(0, stored.encoded.size() - record.value.size()));
 }
 
+void add_size(ReadRangeResult& range, const StoredRecord& stored, DatabaseSet measured) {
+  const std::string_view key = stored.key.key;
+  if (!measured[database_of(key)] || is_internal(key)) return;
+  const KeySize size = KeySize::of(key, stored.record);
+  if (size.bytes == 0) return;
+  range.keys.add(key, {});
+  range.sizes.push_back(size);
+}
+
 }  // namespace
 
 Result<ReadRangeResult> read_range(Engine& engine, const ReadRange& request) {
@@ -57,7 +66,11 @@ Result<ReadRangeResult> read_range(Engine& engine, const ReadRange& request) {
       return false;
     }
     counted += request.now_ms == 0 || stored.record.is_live(request.now_ms);
-    add_outline(range.keys, stored, request);
+    if (request.measured.any()) {
+      add_size(range, stored, request.measured);
+    } else {
+      add_outline(range.keys, stored, request);
+    }
     range.is_cut = range.keys.bytes() >= kPositionBytesMax;
     return !range.is_cut;
   };

@@ -19,6 +19,7 @@
 #include "storage/engine/backup.h"
 #include "storage/engine/flushes.h"
 #include "storage/records/garbage.h"
+#include "storage/requests/key_size.h"
 #include "storage/requests/key_tally.h"
 #include "storage/requests/partition_digest.h"
 #include "storage/requests/partition_sizes.h"
@@ -126,11 +127,14 @@ struct ReadRange {
   uint64_t now_ms = 0;  // if given, only keys that live at this time count for `keys_max`
   std::optional<Database> database{};  // if given, the keys of others may be left out
   bool shows_first_expiry = false;     // as the expiry of a hash, also that of a field
+  // If any are given, the range has only the keys of these databases, with sizes and no records.
+  DatabaseSet measured{};
 };
 struct ReadRangeResult {
   RangeKeys keys;
   uint64_t next = 0;    // the position behind them; kPositionsEnd when the partition ends here
   bool is_cut = false;  // the position of the last key may have more (read_range.h)
+  std::vector<KeySize> sizes{};  // one for each key, if they were measured
 };
 
 // Durable state of the daemon itself: named values, one atomic synced batch.

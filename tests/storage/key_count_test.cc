@@ -67,7 +67,12 @@ struct Store {
       between_steps();
     }
   }
-  KeyTally tally(uint64_t now_ms = 0) { return count(now_ms).all.value_or(KeyTally{}); }
+  // The result has no bytes, which have a test of their own.
+  KeyTally tally(uint64_t now_ms = 0) {
+    KeyTally all = count(now_ms).all.value_or(KeyTally{});
+    all.bytes = 0;
+    return all;
+  }
 
   WatchedEngine engine;
   KeyCount keys;
@@ -88,6 +93,16 @@ TEST_CASE("key count: deleted, expired and reserved keys do not count, nor other
   CHECK(store.tally(999) == KeyTally{.keys = 120, .expiring = 20});
   CHECK(store.tally(1000) == KeyTally{.keys = 100, .expiring = 0});
   CHECK(store.count(1000).counted.size() == 63);
+}
+
+TEST_CASE("key count: each database has the bytes of the names and values that live in it") {
+  Store store(1);
+  store.put(0, "key", encode({.version = kVersion, .value = "value"}));
+  store.put(0, stored_key(3, "k"), encode({.version = kVersion, .value = "12"}));
+  store.put(0, stored_key(3, "deleted"), encode({.version = kVersion, .tombstone = true}));
+  const KeyTally all = store.count().all.value_or(KeyTally{});
+  CHECK(all.of(0).bytes == 8);
+  CHECK(all.of(3).bytes == 3);
 }
 
 TEST_CASE("key count: old records, siblings and locked keys count as a reader sees them") {
