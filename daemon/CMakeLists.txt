@@ -1,6 +1,6 @@
 # The core: pure protocol logic. It links neither libuv nor RocksDB.
 torc_protobuf(torc_node_proto HOT node/base/proto/steps.proto
-               PROTOS node/base/proto/clients.proto node/base/proto/copies.proto
+               PROTOS node/base/proto/clients.proto node/base/proto/copies.proto node/base/proto/limits.proto
                       node/base/proto/health.proto node/base/proto/peer.proto node/base/proto/plan.proto
                       node/base/proto/pubsub.proto node/base/proto/tracking.proto node/base/proto/transition.proto
                       node/identity/identity.proto node/moves/copy_state.proto node/repair/hints.proto

@@ -12,7 +12,7 @@ void arrange_help(CLI::App& app) {
   group("Read and write keys", {"get", "put", "del"});
   group("Copy data in and out", {"export", "import", "backup", "restore"});
   group("Change a cluster", {"plan", "commit", "abort", "migration", "leave", "remove", "reweight",
-                             "rack", "tag", "replication", "rebalance", "upgrade"});
+                             "rack", "tag", "replication", "rebalance", "database", "upgrade"});
   group("Recover from failures", {"accept-loss", "autopilot", "repair"});
   group("Without a cluster", {"placement", "user", "salvage"});
 

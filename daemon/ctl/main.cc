@@ -19,6 +19,7 @@
 #include "daemon/ctl/client.h"
 #include "daemon/ctl/client_config.h"
 #include "daemon/ctl/commands.h"
+#include "daemon/ctl/database_command.h"
 #include "daemon/ctl/files.h"
 #include "daemon/ctl/help.h"
 #include "daemon/ctl/offline_commands.h"
@@ -84,6 +85,7 @@ struct ChangeArguments {
   ChangeFlags flags;
   MigrationFlags migration;
   AutopilotFlags autopilot;
+  DatabaseFlags database;
   std::optional<uint32_t> partition;
 };
 
@@ -159,6 +161,27 @@ void add_change_commands(const AddCommand& command, ChangeArguments& given, cons
                           ->type_name("DURATION")
                           ->check(is_duration);
   piloting->add_flag("--resume", given.autopilot.resume, "end a hold")->excludes(hold);
+
+  CLI::App* limiting =
+      command("database", "show the sizes of the databases, or set the limit of one",
+              [&given, &json](Client& client) { return database(client, given.database, json); });
+  CLI::Option* number = limiting->add_option("N", given.database.number, "only this database")
+                            ->type_name("NUMBER")
+                            ->check(CLI::Range(0, 15));
+  CLI::Option* max_size =
+      limiting
+          ->add_option("--max-size", given.database.max_size,
+                       "limit one copy of its keys and values to this size, like 100MB")
+          ->type_name("SIZE|none")
+          ->needs(number)
+          ->check([](const std::string& text) {
+            const auto size = torc::input::parse_size(text, torc::input::kByte);
+            return size || strcasecmp(text.c_str(), "none") == 0 ? "" : size.error();
+          });
+  limiting
+      ->add_flag("--evict", given.database.evicts,
+                 "at the limit, delete the least recently used keys instead of refusing writes")
+      ->needs(max_size);
 
   command("repair", "compare all copies now, and wait until they are equal",
           [&given, &json](Client& client) { return repair(client, given.partition, json); })

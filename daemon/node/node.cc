@@ -9,6 +9,7 @@
 
 #include "daemon/node/health/member_changes.h"
 #include "daemon/node/node_impl.h"
+#include "daemon/node/operators/config_reply.h"
 #include "daemon/node/operators/durability_reply.h"
 
 namespace torc::node {
@@ -40,7 +41,7 @@ std::optional<Command> command_from(RequestId id, Request& request, Instant dead
 bool uses_data(const Request& request) {
   return is_one_of<RecordRequest, PutRequest, CausalPutRequest, StepsRequest, TransactionRequest,
                    BlockingRequest, ScanRequest, KeysRequest, RandomKeyRequest, ScriptRequest,
-                   FlushRequest, NotificationsRequest, PublishRequest>(request);
+                   FlushRequest, NotificationsRequest, LimitRequest, PublishRequest>(request);
 }
 
 }  // namespace
@@ -202,6 +203,9 @@ void Node::Impl::take(pb::Envelope& message, bool tells_health, Permit permit) {
       return flusher_.on_order(message);
     case Message::kFlushReply:
       return flusher_.on_reply(message);
+    case Message::kSizeReport:
+    case Message::kReadReport:
+      return limits_.on_message(message);
     case Message::kMarkOrder:
       return marker_.on_order(message);
     case Message::kClientsOrder:
@@ -298,9 +302,8 @@ bool Node::Impl::on_command(RequestId id, Request& request) {
       subscribe != nullptr && tracker_ && subscribe->verb >= SubscribeRequest::Verb::kReset) {
     tracker_->end(connection_of(id));
   }
-  if (const auto* const setting = std::get_if<NotificationsRequest>(&request);
-      setting != nullptr && !setting->classes) {
-    notifier_.on_request(id, *setting);
+  if (const auto* const config = std::get_if<ConfigRequest>(&request)) {
+    runtime_.reply(id, config_reply(cluster_.view.get(), *config));
     return true;
   }
   // Never refused, since nobody would ask again.
@@ -450,6 +453,7 @@ void Node::Impl::run_for_client(RequestId id, Request& request) {
       [&](NotificationsRequest& setting) {
         flusher_.set_event_classes(id, setting.classes.value_or(0));
       },
+      [&](LimitRequest& limit) { flusher_.set_limit(id, limit); },
       [&](PublishRequest& publish) { broker_.on_publish(id, publish); },
       [&](SubscribeRequest& subscribe) { broker_.on_subscribe(id, subscribe); },
       [&](TopicsRequest& topics) { broker_.on_topics(id, topics); },
@@ -482,9 +486,8 @@ void Node::Impl::run_for_client(RequestId id, Request& request) {
       // These never come here. run() gives the requests on keys to the coordinator, and
       // on_command() answers the others even while the daemon refuses clients.
       [](OneOf<RecordRequest, PutRequest, CausalPutRequest, StepsRequest, TransactionRequest,
-               ClientsRequest, SentinelRequest, TrackRequest, UnblockRequest> auto&) {
-        assert(false);
-      },
+               ClientsRequest, ConfigRequest, SentinelRequest, TrackRequest,
+               UnblockRequest> auto&) { assert(false); },
   };
   std::visit(handlers, request);
 }
@@ -635,6 +638,7 @@ void Node::Impl::follow_catch_up() {
     disk_doubt_.on_caught_up(end->source, end->is_whole);
     repairer_.read_all_again();
     reaper_.read_all_again();
+    limits_.read_all_again();
   }
 }
 
@@ -690,6 +694,7 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
   if (tracker_) tracker_->on_view_changed();
   notifier_.on_view_changed();
   reaper_.on_view_changed();
+  limits_.on_view_changed(before);
   events_.look();
   sentinel_.on_members_changed();
   slots_.on_members_changed();

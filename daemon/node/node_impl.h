@@ -42,6 +42,7 @@
 #include "daemon/node/identity/return_check.h"
 #include "daemon/node/identity/spare_copies.h"
 #include "daemon/node/identity/twin.h"
+#include "daemon/node/limits/limits.h"
 #include "daemon/node/moves/catch_up.h"
 #include "daemon/node/moves/cleanup.h"
 #include "daemon/node/moves/copy_receiver.h"
@@ -137,6 +138,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
     drain_.begin(runtime_.now.at);
     waiters_.drain();
     reaper_.stop();
+    limits_.stop();
   }
   void on_clients_gone() { drain_.on_clients_gone(); }
   ClientDesk& clients() { return clients_; }
@@ -321,6 +323,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
                      fence_,    replica_, {runtime_, coordinator_, ranges_, stand_ins_},
                      throttle_, *this};
   Reaper reaper_{runtime_, cluster_, disk_, expiry_clock_, replica_, coordinator_};
+  Limits limits_{runtime_, cluster_, disk_, expiry_clock_, replica_, coordinator_};
   MoveLog move_log_{runtime_, cluster_};
   KeyCounter key_counter_{runtime_, cluster_, expiry_clock_};
   StatusDesk status_{

@@ -24,7 +24,7 @@ bool is_audited(const node::Request& request) {
   // A plan changes nothing yet, but its commit has only its id.
   return node::is_one_of<node::FlushRequest, node::PlanRequest, node::CommitRequest,
                          node::AbortRequest, node::TagRequest, node::AcceptLossRequest,
-                         node::RepairRequest, node::FinalizeRequest>(request);
+                         node::RepairRequest, node::FinalizeRequest, node::LimitRequest>(request);
 }
 
 std::string audited_words(const Arguments& arguments) {

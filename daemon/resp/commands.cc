@@ -67,6 +67,7 @@ constexpr auto kOwnCommands = std::to_array<Command>({
     {{"TORC.BACKUP", -1, "admin", {}, "", "Lists, creates, sends or deletes copies of this daemon's store on its disk"}, handlers::backup},
     {{"TORC.COMMIT", 2, "admin", {}, "", "Commits a planned change of the topology"}, handlers::commit_plan},
     {{"TORC.CONSISTENCY", -1, "fast", {}, "connection", "Shows or sets this connection's levels"}, handlers::consistency},
+    {{"TORC.DATABASE", -4, "admin", {}, "", "Sets or removes the limit of a database, and whether it evicts keys"}, handlers::limit_database},
     {{"TORC.DEL", -2, "write", {1, 1, 1}, "keyspace", "Deletes a key at a level"}, handlers::del_at},
     {{"TORC.DELV", -4, "write", {1, 1, 1}, "string", "Deletes the values of a causal key that a read has seen"}, handlers::del_causal},
     {{"TORC.FINALIZE", 1, "admin", {}, "", "Finalizes an upgrade: no member can go back to the previous release"}, handlers::finalize},

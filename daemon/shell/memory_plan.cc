@@ -48,6 +48,7 @@ size_t plan_memory(size_t bytes, EventLoopConfig& loop, storage::StoreMemory& st
       std::min<size_t>(loop.node.transaction_keys_max, share(20) / kTransactionKeyBytes);
   loop.node.page_cache_bytes = share(4);
   loop.node.tracking_bytes_max = share(2);
+  loop.node.eviction_bytes = share(3);
 
   loop.storage.queue_bytes_max = share(2);  // of each of the five lanes
   // More would not make reads faster, but turns of the loop longer.

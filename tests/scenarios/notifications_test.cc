@@ -41,8 +41,8 @@ struct NotificationsStory : MoveStory {
     REQUIRE(heard(call(i, node::NotificationsRequest{node::parse_event_classes(letters)})) == "OK");
   }
   std::string letters(size_t i) {
-    const auto reply = call(i, node::NotificationsRequest{});
-    return reply ? words_in(std::get<node::TextReply>(*reply).text).at(0) : "(died)";
+    const auto reply = call(i, node::ConfigRequest{.names = {node::ConfigRequest::kEvents}});
+    return reply ? words_in(std::get<node::TextReply>(*reply).text).at(1) : "(died)";
   }
   void subscribe(size_t i) {
     using node::SubscribeRequest;

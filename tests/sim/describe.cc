@@ -89,9 +89,9 @@ std::string describe(const node::Request& request) {
 
 std::string describe(const node::Reply& reply) {
   if (const auto* error = std::get_if<node::ErrorReply>(&reply)) {
-    static constexpr const char* kNames[] = {"ERR",         "UNAVAILABLE", "TIMEOUT",
-                                             "DISKFULL",    "TOOBIG",      "WRONGTYPE",
-                                             "PLANCHANGED", "BUSY",        "LOADING"};
+    static constexpr const char* kNames[] = {"ERR",     "UNAVAILABLE", "TIMEOUT",     "DISKFULL",
+                                             "TOOBIG",  "WRONGTYPE",   "PLANCHANGED", "BUSY",
+                                             "LOADING", "OOM"};
     return std::string(kNames[error->code]) + " " + error->message;
   }
   if (const auto* got = std::get_if<node::RecordReply>(&reply)) {

@@ -138,6 +138,24 @@ void Batch::configure_run() {
   run_.limits = runtime_.config.tree;
   run_.keys_max = runtime_.config.transaction_keys_max;
   run_.count_receivers = &context_.count_receivers;
+  run_.full_databases = run_.caches = {};
+  if (context_.cluster.view->limited_databases().any()) apply_limits();
+}
+
+void Batch::apply_limits() {
+  const ClusterState& cluster = context_.cluster;
+  // A write that has sent a store was admitted, and its retry must not be refused.
+  if (attempts.sent.empty()) run_.full_databases = cluster.databases.full;
+  // A change of a limit is acknowledged when a majority of each key's owners holds its epoch. So
+  // an ask that began after that has been told of the epoch.
+  const storage::DatabaseSet caches = cluster.view->caches();
+  if (cluster.told_epoch <= cluster.view->epoch()) run_.caches = caches;
+  // Of the Node's own commands, only those with steps run for a client.
+  if (rounds_.terms.connection == kInnerConnection && commands.front().steps() == nullptr) return;
+  for (const KeyRun& key : run_.keys) {
+    if (caches[storage::database_of(key.name)] && storage::is_key(key.base.view()))
+      context_.on_cache_read(key.name);
+  }
 }
 
 Task<bool> Batch::complete_run(std::span<const Command> due, PageSet pages) {

@@ -167,6 +167,8 @@ class Batch {
  private:
   Task<> pause_and_go();
   void configure_run();
+  // Tells the run the limits of the databases, and reports which keys of caches it reads.
+  void apply_limits();
   // Returns false if the commands have left, since the run must begin again in another batch.
   Task<bool> complete_run(std::span<const Command> due, PageSet pages);
   bool judge_run();

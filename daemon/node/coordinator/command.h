@@ -106,7 +106,7 @@ struct Command {
   // It writes the same whatever the key holds, unless that is causal or an intent.
   bool is_unconditional() const {
     const auto* const put = as<PutRequest>();
-    return put != nullptr && !put->written_at_ms && !put->kept_under;
+    return put != nullptr && !put->written_at_ms && !put->kept_under && !put->evicts_up_to;
   }
   // And its answer is the same, too.
   bool is_blind() const { return is_unconditional() && !as<PutRequest>()->tombstone; }

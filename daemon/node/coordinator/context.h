@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "daemon/node/base/runtime/task.h"
@@ -47,6 +48,8 @@ struct CoordinatorContext {
 
   // As ReceiverCount in values/keyspace.h. The Node sets it.
   std::function<int64_t(const pb::Publication&)> count_receivers{};
+  // Gets each key of a cache that a client has read. Limits sets it.
+  std::function<void(std::string_view key)> on_cache_read{};
 
   Scheduler scheduler{};
   // By RoundId. These begin at random, so that a reply from before a restart matches none.

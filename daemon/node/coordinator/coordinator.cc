@@ -95,7 +95,7 @@ void Coordinator::run(Command&& command) {
   const Mode mode = mode_of(command);
   std::vector<Command> one;
   one.push_back(std::move(command));
-  enter(std::move(one), mode);
+  if (!brake_.holds(one, mode, runtime_.now.at)) enter(std::move(one), mode);
 }
 
 void Coordinator::run_pipeline(std::vector<Command> commands) {
@@ -112,7 +112,8 @@ void Coordinator::run_pipeline(std::vector<Command> commands) {
   if (first.transaction() != nullptr ||
       (!is_weak(first.level(), *cluster_.view) && runtime_.keeps(Rule::kHoldAll))) {
     for (uint32_t place = 0; place < size; ++place) commands[place].place = place;
-    return enter(std::move(commands), mode);
+    if (!brake_.holds(commands, mode, runtime_.now.at)) enter(std::move(commands), mode);
+    return;
   }
   for (Command& command : commands) {
     --commands_;
@@ -429,6 +430,11 @@ bool Coordinator::is_crowded() const {
 }
 
 bool Coordinator::follow_up() {
+  while (!brake_.is_empty()) {
+    std::optional<WriteBrake::Held> held = brake_.release(runtime_.now.at);
+    if (!held) break;
+    enter(std::move(held->commands), held->mode);
+  }
   const bool has_run = context_.scheduler.run();
   if (ended_.empty()) return has_run;
   // One may have given up before its turn.

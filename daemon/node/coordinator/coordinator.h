@@ -15,6 +15,7 @@
 #include "daemon/node/base/shared/topology_hooks.h"
 #include "daemon/node/coordinator/batch.h"
 #include "daemon/node/coordinator/recovery.h"
+#include "daemon/node/coordinator/write_brake.h"
 
 namespace torc::node {
 
@@ -100,6 +101,7 @@ class Coordinator final : public Part {
   TopologyHooks& hooks_;
   CoordinatorContext context_;
   Recovery recovery_{context_};
+  WriteBrake brake_{cluster_};
   std::vector<std::unique_ptr<Batch>> batches_;
   absl::flat_hash_map<uint64_t, Queue, std::identity> queues_;  // by a hash of the key
   std::vector<Batch*> ready_;      // first in all their queues, and not begun

@@ -11,6 +11,7 @@
 #include "daemon/node/values/steps.h"
 #include "storage/common/hlc.h"
 #include "storage/records/garbage.h"
+#include "storage/records/reconcile.h"
 #include "storage/transactions/decision.h"
 #include "storage/transactions/intent.h"
 #include "storage/types/field_lifetimes.h"
@@ -55,7 +56,7 @@ Keyspace run_steps(const pb::StepList& command, std::span<Key> keys, uint64_t pa
                     .is_hurried = !effort.may_take_long};
   keyspace.pages = &effort.pages;
   keyspace.limits = run.limits;
-  keyspace.disk.admission = run.admission;
+  keyspace.disk = {run.admission, run.full_databases};
   keyspace.keys_max = run.keys_max;
   keyspace.guess = effort.guess ? &effort.guess : nullptr;
   keyspace.count_receivers = run.count_receivers;
@@ -160,6 +161,7 @@ Outcome Draft::run(const Command& command) {
   if (const auto* const causal = command.as<CausalPutRequest>()) return put(*causal);
   if (const auto* const single = command.as<StepsRequest>())
     return single->withdrawal.is_made() ? Outcome{withdrawn_error()} : apply_steps(single->command);
+  if (command.as<PutRequest>()->evicts_up_to) return evict(*command.as<PutRequest>());
   if (is_causal_) {
     if (!command.is_unconditional() || command.is_blind()) return wrong_type(true);
     replace_siblings({});
@@ -455,7 +457,9 @@ Outcome Draft::put(const PutRequest& request) {
     if (reply.obstacle != nullptr) return {reply};
   }
   if ((request.kept_under || request.written_at_ms) && log_.made >= made) return {reply};
-  if (!request.tombstone && run_.admission != Admission::kAll) return {disk_full_error()};
+  if (!request.tombstone) {
+    if (auto refusal = refusal_of_value(request.kept_under.has_value())) return {*refusal};
+  }
   if (request.expires_in_ms > 0 && !run_.begin_ms) run_.need = Run::Need::kTime;
   // The deletion of nothing is stored, too: an older write may yet be handed over.
   note_write(!request.tombstone || reply.existed, made);
@@ -476,7 +480,9 @@ Outcome Draft::put(const PutRequest& request) {
 
 Outcome Draft::put(const CausalPutRequest& request) {
   if (!record_.tombstone) return wrong_type(false);
-  if (!request.values.empty() && run_.admission != Admission::kAll) return {disk_full_error()};
+  if (!request.values.empty()) {
+    if (auto refusal = refusal_of_value(!request.sent.empty())) return {*refusal};
+  }
   auto updates = updates_of(request, key_.ballot, dots_, run_.is_weak);
   if (!updates) return {updates.error()};
   storage::CausalValue causal = take_causal();
@@ -497,6 +503,28 @@ Outcome Draft::put(const CausalPutRequest& request) {
     notify(is_causal_ ? "set" : "del");
   }
   return {PutReply{.existed = written->has_replaced, .version = key_.ballot}};
+}
+
+Outcome Draft::evict(const PutRequest& request) {
+  if (!run_.caches[storage::database_of(key_.name)] || storage::is_internal(key_.name))
+    return {ErrorReply{ErrorReply::kUnavailable, "the database may no longer be a cache"}};
+  if (record_.tombstone && !is_causal_) return {PutReply{}};
+  const uint64_t written_at =
+      key_.has_effect ? key_.ballot.hlc : storage::newest_hlc(key_.base.view());
+  if (written_at > request.evicts_up_to)
+    return {PutReply{.existed = true, .version = {written_at, {}}, .obstacle = "EXISTS"}};
+  set(KeyState{});
+  notify("evicted");
+  note_write(true, key_.ballot.hlc);
+  return {PutReply{.existed = true, .version = key_.ballot}};
+}
+
+std::optional<ErrorReply> Draft::refusal_of_value(bool is_kept) const {
+  DiskGate gate{run_.admission, run_.full_databases};
+  if (gate.is_open()) return std::nullopt;
+  if (is_kept || storage::is_internal(key_.name)) gate.full_databases.reset();
+  if (gate.lets_add(storage::database_of(key_.name))) return std::nullopt;
+  return refusal_of(gate);
 }
 
 storage::CausalValue Draft::take_causal() {
@@ -577,7 +605,7 @@ Outcome Draft::apply_steps(const pb::StepList& command) {
       run_steps(command, {&changed, 1}, key_.past_ms, key_.knows_time, effort_, run_, reply);
   if (effort_.pages.refuses_since(mark)) return {too_many_pages()};
   if (!keyspace.lacking.empty()) return {.needs_keys = true};
-  if (keyspace.disk.has_refused) return {disk_full_error()};
+  if (keyspace.disk.has_refused) return {refusal_of(keyspace.disk)};
   if (reply.outcome.refused_bytes() > 0) return {LargeReply{reply.outcome.refused_bytes()}};
   if (changed.is_written) {
     set(std::move(changed.state));

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -79,6 +80,10 @@ class Draft {
   Outcome get(const Command& command, const Copy& copy);
   Outcome put(const PutRequest& request);
   Outcome put(const CausalPutRequest& request);
+  Outcome evict(const PutRequest& request);
+  // Returns the error for a new value, if there is no room for it. A value that other members have
+  // acknowledged already, and so `is_kept`, passes the limit of its database.
+  std::optional<ErrorReply> refusal_of_value(bool is_kept) const;
   Outcome decide(const DecideRequest& request);
   Outcome apply_steps(const pb::StepList& command);
 

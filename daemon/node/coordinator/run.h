@@ -78,6 +78,8 @@ struct Run {
   bool is_weak = false;        // nothing was promised
   bool may_stop_early = true;
   Admission admission = Admission::kAll;  // the other commands are refused
+  storage::DatabaseSet full_databases{};  // they refuse what adds data
+  storage::DatabaseSet caches{};          // only their keys may be evicted
   bool may_be_out = false;                // as ClusterState tells
   uint64_t clock = 0;                     // this daemon's HLC
   std::optional<uint64_t> begin_ms{};     // as ExpiryClock tells
@@ -135,6 +137,11 @@ struct Run {
 inline ErrorReply disk_full_error() {
   return {ErrorReply::kDiskFull,
           "nothing has happened: too few replicas have room on their disks; see torc status"};
+}
+// For the limit of a database it has the words of Redis, which libraries look for.
+inline ErrorReply refusal_of(const DiskGate& gate) {
+  if (!gate.has_met_limit) return disk_full_error();
+  return {ErrorReply::kOverLimit, "command not allowed when used memory > 'maxmemory'."};
 }
 ErrorReply too_large_error(const std::string& verb, size_t bytes_max);
 

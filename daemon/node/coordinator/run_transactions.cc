@@ -105,7 +105,7 @@ class Transactions {
         run_steps(request.command, own_, run_.past_ms, run_.knows_time, effort_, run_, reply);
     for (size_t i = 0; i < own_.size(); ++i) keys_[places_[i]] = std::move(own_[i]);
     if (!keyspace.lacking.empty()) take_unnamed(keyspace, reply.outcome, unnamed);
-    if (keyspace.disk.has_refused) return disk_full_error();
+    if (keyspace.disk.has_refused) return refusal_of(keyspace.disk);
     if (reply.outcome.refused_bytes() > 0) return LargeReply{reply.outcome.refused_bytes()};
     return reply;
   }

@@ -84,6 +84,7 @@ struct EpochChange {
     uint32_t databases = 0;  // a bit for each
     uint64_t id = 0;
     std::optional<uint32_t> event_classes{};  // as in ClusterView; none: they stay
+    std::vector<pb::DatabaseLimit> limits{};  // those of other databases stay
   };
   std::optional<Flush> flush{};
 

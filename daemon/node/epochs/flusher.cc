@@ -24,6 +24,20 @@ void Flusher::set_event_classes(RequestId id, uint32_t classes) {
   if (flush_.clients.empty()) begin();
 }
 
+void Flusher::set_limit(RequestId id, const LimitRequest& request) {
+  if (cluster_.view->version() < 12) {
+    return runtime_.answer(id, ErrorReply{ErrorReply::kError,
+                                          "the previous release knows no limits of databases: run "
+                                          "torc upgrade finalize first"});
+  }
+  next_.clients.push_back(id);
+  pb::DatabaseLimit& limit = next_.limits.emplace_back();
+  limit.set_database(request.database);
+  limit.set_max_bytes(request.max_bytes);
+  limit.set_evicts(request.evicts);
+  if (flush_.clients.empty()) begin();
+}
+
 void Flusher::begin() {
   flush_ = std::exchange(next_, {});
   flush_.id = runtime_.env.random();
@@ -36,7 +50,8 @@ void Flusher::advance() {
   timer_ = runtime_.deadlines.set(runtime_.now.at + kRepeatAfter, *this, 0);
   const auto& decided = cluster_.view->topology().body().flush_ids();
   if (flush_.epoch == 0 && std::ranges::count(decided, flush_.id) != 0) {
-    flush_.epoch = flush_.event_classes ? cluster_.view->epoch() : cluster_.view->last_flush();
+    const bool has_settings = flush_.event_classes || !flush_.limits.empty();
+    flush_.epoch = has_settings ? cluster_.view->epoch() : cluster_.view->last_flush();
     flush_.decided_at = runtime_.now.at;
   }
   if (flush_.epoch != 0 && is_held_enough()) return end(PutReply{});
@@ -88,6 +103,7 @@ void Flusher::send(uint64_t epoch, NodeId proposer) {
     order.set_epoch(epoch);
     if (proposer) order.set_databases(flush_.databases);
     if (proposer && flush_.event_classes) order.set_event_classes(*flush_.event_classes);
+    if (proposer) order.mutable_limits()->Add(flush_.limits.begin(), flush_.limits.end());
     order.set_id(flush_.id);
     order.set_proposer(proposer.value);
     order.set_patience_ms(static_cast<uint32_t>(left / std::chrono::milliseconds(1)));
@@ -135,7 +151,7 @@ void Flusher::on_order(const pb::Envelope& message) {
   if (cluster_.named_in_topology(from) == nullptr) return;
   const uint64_t epoch = cluster_.view->epoch();
   if (order.epoch() > epoch) topology_.behind(cluster_.address_of(from), order.epoch());
-  if (order.databases() == 0 && !order.has_event_classes()) {
+  if (order.databases() == 0 && !order.has_event_classes() && order.limits().empty()) {
     askers_[from] = order.epoch();
     return answer_askers();
   }
@@ -145,6 +161,7 @@ void Flusher::on_order(const pb::Envelope& message) {
   if (order.epoch() != epoch || !proposed_.insert(order.id()).second) return;
   EpochChange::Flush flush{epoch, order.databases(), order.id()};
   if (order.has_event_classes()) flush.event_classes = order.event_classes();
+  flush.limits.assign(order.limits().begin(), order.limits().end());
   propose_(
       {.change = {.flush = flush}, .patience = std::chrono::milliseconds(order.patience_ms())});
 }

@@ -1,7 +1,8 @@
 // Flusher: FLUSHDB and FLUSHALL. A flush is an epoch that hides all older records of its databases
 // (README.md). This has it proposed, answers once enough owners refuse earlier epochs, and tells
 // this daemon's store of every flush. One runs at a time; clients that ask meanwhile share the
-// next. Such an epoch also sets notify-keyspace-events. Driven by its Node.
+// next. Such an epoch also sets notify-keyspace-events, and the limits of databases. Driven by its
+// Node.
 #pragma once
 
 #include <cstdint>
@@ -31,6 +32,7 @@ class Flusher final : public Part {
   // `needs_all`: its level is above a majority.
   void on_request(RequestId id, const FlushRequest& request, bool needs_all);
   void set_event_classes(RequestId id, uint32_t classes);
+  void set_limit(RequestId id, const LimitRequest& request);
   void on_order(const pb::Envelope& message);
   void on_reply(const pb::Envelope& message);
   void on_view_changed();
@@ -44,6 +46,7 @@ class Flusher final : public Part {
     std::vector<RequestId> clients{};
     uint32_t databases = 0;  // a bit for each
     std::optional<uint32_t> event_classes{};
+    std::vector<pb::DatabaseLimit> limits{};
     bool needs_all = false;
     uint64_t id = 0;
     Instant began{};

@@ -229,6 +229,13 @@ SealedTopology set_policy(const ClusterView& view, const EpochChange::Policy& po
   return seal(body);
 }
 
+void set_limit(pb::TopologyBody& body, const pb::DatabaseLimit& limit) {
+  auto& limits = *body.mutable_limits();
+  const auto old = std::ranges::find(limits, limit.database(), &pb::DatabaseLimit::database);
+  if (old != limits.end()) limits.erase(old);
+  if (limit.max_bytes() != 0) *limits.Add() = limit;
+}
+
 SealedTopology flush_databases(const ClusterView& view, const EpochChange::Flush& flush) {
   if (flush.epoch != view.epoch()) return std::unexpected("the topology has moved on");
   pb::TopologyBody body = view.topology().next_body();
@@ -238,6 +245,7 @@ SealedTopology flush_databases(const ClusterView& view, const EpochChange::Flush
     body.add_flushes((flush.databases >> database & 1) != 0 ? body.epoch()
                                                             : view.flushes()[database]);
   if (flush.event_classes) body.set_event_classes(*flush.event_classes);
+  for (const pb::DatabaseLimit& limit : flush.limits) set_limit(body, limit);
   auto& ids = *body.mutable_flush_ids();
   if (ids.size() >= EpochChange::Flush::kIdsMax) ids.erase(ids.begin());
   ids.Add(flush.id);

@@ -20,18 +20,23 @@ void tell_shares(const KeyTally& tally, std::optional<uint32_t> place, pb::KeyCo
     added.set_database(database);
     added.set_keys(share.keys);
     added.set_expiring(share.expiring);
+    added.set_bytes(share.bytes);
   }
 }
 
 // That of all its partitions, and then those of the counted ones.
 std::vector<KeyTally> tallies_in(const pb::KeyCounts& told) {
-  std::vector<KeyTally> tallies{{.keys = told.all_keys(), .expiring = told.all_expiring()}};
-  for (int i = 0; i < std::min(told.keys_size(), told.expiring_size()); ++i)
-    tallies.push_back({.keys = told.keys(i), .expiring = told.expiring(i)});
+  std::vector<KeyTally> tallies{
+      {.keys = told.all_keys(), .expiring = told.all_expiring(), .bytes = told.all_bytes()}};
+  for (int i = 0; i < std::min(told.keys_size(), told.expiring_size()); ++i) {
+    tallies.push_back({.keys = told.keys(i),
+                       .expiring = told.expiring(i),
+                       .bytes = i < told.bytes_size() ? told.bytes(i) : 0});
+  }
   for (const pb::KeyCounts::Share& share : told.shares()) {
     const size_t at = share.has_place() ? size_t{share.place()} + 1 : 0;
     if (at < tallies.size() && share.database() != 0)
-      tallies[at].others[share.database()] = {share.keys(), share.expiring()};
+      tallies[at].others[share.database()] = {share.keys(), share.expiring(), share.bytes()};
   }
   return tallies;
 }
@@ -44,6 +49,7 @@ void tell_counts(const ClusterView& view, NodeId member, const storage::CountKey
   pb::KeyCounts& told = *reply.mutable_counts();
   told.set_all_keys(counts.all->keys);
   told.set_all_expiring(counts.all->expiring);
+  told.set_all_bytes(counts.all->bytes);
   tell_shares(*counts.all, std::nullopt, told);
   PartitionSet counted(view.partitions());
   for (const auto& [partition, tally] : counts.counted) {
@@ -52,6 +58,7 @@ void tell_counts(const ClusterView& view, NodeId member, const storage::CountKey
     tell_shares(tally, static_cast<uint32_t>(told.keys_size()), told);
     told.add_keys(tally.keys);
     told.add_expiring(tally.expiring);
+    told.add_bytes(tally.bytes);
   }
   told.set_counted(counted.bytes());
 }

@@ -6,6 +6,7 @@
 #include <type_traits>
 
 #include "daemon/node/base/util/text.h"
+#include "daemon/node/operators/config_reply.h"
 #include "daemon/node/operators/durability_reply.h"
 
 namespace torc::node {
@@ -137,8 +138,9 @@ std::string info_text(const Runtime& runtime, const ClusterState& cluster, const
   out.bytes_fields("used_memory_rss", request.memory_bytes);
   out.bytes_fields("used_memory_peak", std::max(request.peak_memory_bytes, request.memory_bytes));
   out.bytes_fields("total_system_memory", request.system_memory_bytes);
-  out.bytes_fields("maxmemory", 0);
-  out.field("maxmemory_policy", "noeviction");
+  const pb::DatabaseLimit& limit = limit_in(view, request.database);
+  out.bytes_fields("maxmemory", limit.max_bytes());
+  out.field("maxmemory_policy", policy_name(limit));
   out.field("mem_fragmentation_ratio", "1.00");  // of the two fields above that are the same
   out.field("mem_clients_normal", request.client_bytes);
 
@@ -161,7 +163,7 @@ std::string info_text(const Runtime& runtime, const ClusterState& cluster, const
   out.field("keyspace_hits", request.hits);
   out.field("keyspace_misses", request.misses);
   out.field("expired_keys", metrics.expired_records);
-  out.field("evicted_keys", 0);
+  out.field("evicted_keys", cluster.databases.evicted_keys.at(request.database));
   out.field("evicted_clients", request.clients_cut_off);
   out.field("torc_gets", request.reads);
   out.field("torc_puts", request.writes);

@@ -151,6 +151,24 @@ ordered_json backup_age_s(const StatusReplies& replies) {
   return least;
 }
 
+// For a database with a limit, the bytes are those by which the limit is enforced.
+ordered_json databases_json(const ClusterState& cluster,
+                            const std::optional<storage::KeyTally>& keys) {
+  ordered_json databases = ordered_json::array();
+  for (Database database = 0; database < kDatabases; ++database) {
+    const storage::KeyTally::Share counted = keys ? keys->of(database) : storage::KeyTally::Share();
+    const pb::DatabaseLimit& limit = cluster.view->limit_of(database);
+    if (counted.keys == 0 && limit.max_bytes() == 0) continue;
+    const DatabaseUse& use = cluster.databases;
+    databases.push_back({{"number", database},
+                         {"keys", counted.keys},
+                         {"bytes", use.measured[database] ? use.bytes.at(database) : counted.bytes},
+                         {"max_bytes", limit.max_bytes()},
+                         {"evicts", limit.evicts()}});
+  }
+  return databases;
+}
+
 }  // namespace
 
 std::string status_json(const Runtime& runtime, const ClusterState& cluster, const TimeState& time,
@@ -290,6 +308,7 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
       {"partitions", body.parameters().partitions()},
       {"replication", body.parameters().replication()},
       {"keys", keys ? ordered_json(keys->keys) : ordered_json()},  // as DBSIZE
+      {"databases", databases_json(cluster, keys)},
       {"large_partitions", large_partitions_json(view, replies)},
       {"me", cluster.name_of(cluster.self)},
       {"members", std::move(members)},

@@ -3,16 +3,7 @@
 #include <memory>
 #include <utility>
 
-#include "daemon/node/values/reply.h"
-
 namespace torc::node {
-
-void Notifier::on_request(RequestId id, const NotificationsRequest& request) const {
-  TextReply reply{request.answer};
-  ReplyWriter(reply.text, Protocol::kResp2)
-      .bulk(letters_of(cluster_.view != nullptr ? cluster_.view->event_classes() : 0));
-  runtime_.reply(id, std::move(reply));
-}
 
 void Notifier::on_view_changed() {
   hears_all_ &= classes_ != 0;

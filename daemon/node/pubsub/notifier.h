@@ -18,8 +18,6 @@ class Notifier final : public Part {
   Notifier(Runtime& runtime, const ClusterState& cluster, Broker& broker)
       : runtime_(runtime), cluster_(cluster), broker_(broker) {}
 
-  // CONFIG GET.
-  void on_request(RequestId id, const NotificationsRequest& request) const;
   void on_view_changed();
   // To be called after every input.
   void follow_up() {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "daemon/node/repair/next_range.h"
+#include "daemon/node/base/shared/next_range.h"
 #include "daemon/node/repair/spill_search.h"
 #include "storage/common/hlc.h"
 #include "storage/transactions/decision.h"

@@ -4,7 +4,7 @@
 #include <functional>
 #include <iterator>
 
-#include "daemon/node/repair/next_range.h"
+#include "daemon/node/base/shared/next_range.h"
 #include "daemon/node/values/key_events.h"
 #include "storage/types/field_lifetimes.h"
 

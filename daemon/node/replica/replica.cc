@@ -304,6 +304,7 @@ void Replica::store(const Entry& entry, Stores& stores, storage::MergeRecords& m
   if (is_weak && on_page && !record->tombstone && storage::is_page_key(entry.key))
     on_page(entry.key, record->value);
   if (on_record) on_record(store.partition, entry.key, *record);
+  if (on_limited_record) on_limited_record(store.partition, entry.key, *record);
   guard_.take_room(entry.record.size());
   if (merges.merges.empty()) {
     merges.merges.reserve(entries_.size());

@@ -58,6 +58,8 @@ class Replica final : public Part {
   std::function<void(std::string_view, std::string_view)> on_page;
   // Gets the partition and the key of each record that it is about to store.
   std::function<void(uint32_t, std::string_view, const storage::RecordView&)> on_record;
+  // Gets the same while some database has a limit.
+  std::function<void(uint32_t, std::string_view, const storage::RecordView&)> on_limited_record;
 
   Journal& journal() { return journal_; }
 

@@ -293,8 +293,7 @@ namespace {
 std::string try_call(const ValueCommand& command, const Arguments& arguments, Caller& caller,
                      Keyspace& keyspace, std::string& out) {
   Call call(arguments, caller, keyspace, out);
-  if (keyspace.disk.admission != Admission::kAll && !keyspace.disk.lets_pass(command, call))
-    return kNoRoomOnDisks;
+  if (!keyspace.disk.is_open() && !keyspace.disk.lets_pass(command, call)) return kNoRoomOnDisks;
   const size_t notified = keyspace.notified.events.size();
   if ((keyspace.notified.classes & kMissEvents) != 0) notify_misses(command, call);
   command.function(call);

@@ -21,6 +21,7 @@ constexpr auto kEvents = std::to_array<std::string_view>({
     "zzinterstore", "zzunionstore", "zzdiffstore", "zzrangestore", "zgeoradiusstore", "zgeosearchstore",
     "txadd", "txtrim", "txdel", "txsetid", "txgroup-create", "txgroup-setid", "txgroup-destroy",
     "txgroup-createconsumer", "txgroup-delconsumer",
+    "eevicted",
 });
 // clang-format on
 

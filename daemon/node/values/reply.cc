@@ -29,6 +29,8 @@ std::string_view error_word(ErrorReply::Code code) {
       return "BUSY";
     case ErrorReply::kLoading:
       return "LOADING";
+    case ErrorReply::kOverLimit:
+      return "OOM";
   }
   return "ERR";
 }

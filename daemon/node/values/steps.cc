@@ -64,8 +64,7 @@ pb::StepOutcome restore(const pb::Step& step, Key& key, Keyspace& keyspace) {
     outcome.set_aborts(true);
     return outcome;
   }
-  if (keyspace.disk.admission != Admission::kAll) {
-    keyspace.disk.has_refused = true;
+  if (!keyspace.disk.lets_add(storage::database_of(key.name))) {
     outcome.set_error(kNoRoomOnDisks);
     outcome.set_aborts(true);
     return outcome;

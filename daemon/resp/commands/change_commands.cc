@@ -115,6 +115,34 @@ void autopilot(const Arguments& arguments, Connection&, Action& action) {
   request_document(request, action);
 }
 
+// number MAX-SIZE size [EVICT] | number MAX-SIZE NONE
+void limit_database(const Arguments& arguments, Connection&, Action& action) {
+  // A smaller limit is most likely a size whose unit was forgotten, and would empty a cache.
+  constexpr uint64_t kLimitBytesMin = 64 << 10;
+  const bool evicts = arguments.size() == 5 && equals_word(arguments[4], "EVICT");
+  if (!equals_word(arguments[2], "MAX-SIZE") || (arguments.size() > 4 && !evicts)) {
+    return answer_error(
+        "ERR syntax error: TORC.DATABASE number MAX-SIZE size [EVICT] | number MAX-SIZE NONE",
+        action);
+  }
+  const int64_t number = parse_integer(arguments[1]).value_or(-1);
+  if (number < 0 || number >= node::kDatabases)
+    return answer_error("ERR DB index is out of range", action);
+  node::LimitRequest limit{.database = static_cast<node::Database>(number), .evicts = evicts};
+  if (!equals_word(arguments[3], "NONE")) {
+    limit.max_bytes = input::parse_size(arguments[3], input::kByte).value_or(0);
+    if (limit.max_bytes < kLimitBytesMin) {
+      return answer_error("ERR '" + escaped(arguments[3], 32) +
+                              "' is no size of at least 64 KiB, like 100MB; 'none' removes a limit",
+                          action);
+    }
+  } else if (evicts) {
+    return answer_error("ERR a database without a limit cannot evict keys", action);
+  }
+  request(limit, Rendering::kOk, action);
+  action.is_barrier = true;
+}
+
 void backup(const Arguments& arguments, Connection&, Action& action) {
   using enum storage::BackupStep::Kind;
   const auto is = [&](std::string_view verb, size_t count) {

@@ -249,7 +249,7 @@ void client(const Arguments& arguments, Connection& connection, Action& action) 
   if (verb == "GETREDIR" && size == 2) return client_getredir(arguments, connection, action);
   if (verb == "TRACKINGINFO" && size == 2)
     return client_trackinginfo(arguments, connection, action);
-  // torc evicts nothing and tracks no access times, so both options hold without any action.
+  // Both options are accepted, since libraries send them, but neither has an effect.
   if ((verb == "NO-EVICT" || verb == "NO-TOUCH") && size == 3) {
     if (equals_word(arguments[2], "ON") || equals_word(arguments[2], "OFF")) {
       return answer_ok(connection, action);

@@ -40,7 +40,6 @@ constexpr auto kLogSettings = std::to_array<LogSetting>({
     {"commandlog-reply-larger-than", &CommandLogs::large_replies, false},
     {"commandlog-large-reply-max-len", &CommandLogs::large_replies, true},
 });
-constexpr std::string_view kNotificationsSetting = "notify-keyspace-events";
 constexpr std::string_view kConfigWords =
     "ERR torc has CONFIG GET only, and CONFIG SET for notify-keyspace-events, slowlog-* and "
     "commandlog-*: `torcd --help` lists all that can be set at its start";
@@ -142,6 +141,7 @@ TORC_HANDLER(accept_loss);
 TORC_HANDLER(tag);
 TORC_HANDLER(migration);
 TORC_HANDLER(autopilot);
+TORC_HANDLER(limit_database);
 TORC_HANDLER(finalize);
 TORC_HANDLER(repair);
 TORC_HANDLER(backup);

@@ -26,8 +26,6 @@ std::vector<Setting> settings_of(const SessionInfo& info) {
       {"appendonly", "yes"},
       {"cluster-enabled", info.cluster ? "yes" : "no"},
       {"databases", std::to_string(info.cluster ? 1 : node::kDatabases)},
-      {"maxmemory", "0"},
-      {"maxmemory-policy", "noeviction"},
       {"proto-max-bulk-len", "16777216"},
       {"save", ""},
       {"timeout", "0"},
@@ -37,7 +35,8 @@ std::vector<Setting> settings_of(const SessionInfo& info) {
     const SlowLogSettings now = (info.logs.*log)->settings();
     settings.push_back({name, std::to_string(is_length ? now.max_len : now.threshold)});
   }
-  settings.push_back({kNotificationsSetting, {}});  // the last, since the Node adds its value
+  // These are the last, since the Node adds their values.
+  for (const std::string_view name : node::ConfigRequest::kNames) settings.push_back({name, {}});
   return settings;
 }
 
@@ -277,15 +276,19 @@ void config(const Arguments& arguments, Connection& connection, Action& action) 
   }
   ReplyWriter writer(action.answer, connection.protocol);
   writer.map(static_cast<size_t>(std::ranges::count(wanted, true)));
+  node::ConfigRequest of_cluster{.database = connection.database};
   for (size_t s = 0; s < settings.size(); ++s) {
     if (!wanted[s]) continue;
-    writer.bulk(settings[s].name);
-    if (s + 1 < settings.size()) writer.bulk(settings[s].value);
+    if (std::ranges::contains(node::ConfigRequest::kNames, settings[s].name)) {
+      of_cluster.names.push_back(settings[s].name);
+    } else {
+      writer.bulk(settings[s].name);
+      writer.bulk(settings[s].value);
+    }
   }
-  if (wanted.back()) {
-    request(node::NotificationsRequest{.answer = std::exchange(action.answer, {})},
-            Rendering::kReply, action);
-  }
+  if (of_cluster.names.empty()) return;
+  of_cluster.answer = std::exchange(action.answer, {});
+  request(std::move(of_cluster), Rendering::kReply, action);
 }
 
 void dbsize(const Arguments&, Connection& connection, Action& action) {
@@ -297,6 +300,7 @@ void dbsize(const Arguments&, Connection& connection, Action& action) {
 void info(const Arguments& arguments, Connection& connection, Action& action) {
   if (arguments.size() > kPatternsMax) return answer_error("ERR syntax error", action);
   node::InfoRequest request;
+  request.database = connection.database;
   request.is_redis_cluster = connection.info.cluster != nullptr;
   request.is_cluster_port = connection.info.is_cluster_port();
   for (size_t i = 1; i < arguments.size(); ++i) {

@@ -152,11 +152,11 @@ void config_set(const Arguments& arguments, Connection& connection, Action& acti
     const std::string name = lower_case(arguments[i]);
     if (name.starts_with("maxmemory")) {
       return answer_refusal(
-          "ERR torc keeps keys on disk, and evicts none: give them a lifetime with EXPIRE, or add "
-          "members. `torcd --memory` bounds the RAM of a daemon",
+          "ERR torc has a limit for each database: set it with `torc database N --max-size SIZE "
+          "[--evict]`. `torcd --memory` bounds the RAM of a daemon",
           action);
     }
-    if (name == kNotificationsSetting) {
+    if (name == node::ConfigRequest::kEvents) {
       if (connection.transaction.is_open) return answer_refusal(kNotInTransaction, action);
       classes = node::parse_event_classes(arguments[i + 1]);
       if (classes) continue;

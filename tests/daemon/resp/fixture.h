@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/node/operators/config_reply.h"
 #include "daemon/node/values/steps.h"
 #include "daemon/resp/session.h"
 #include "tests/sim/calls.h"
@@ -163,8 +164,8 @@ struct FakeNode : SessionEnv {
     if (std::holds_alternative<node::RandomKeyRequest>(request)) return node::ScanReply{};
     // An estimate: it does not wait for the writes before it.
     if (std::holds_alternative<node::SizeRequest>(request)) return node::IntegerReply{42};
-    if (const auto* const setting = std::get_if<node::NotificationsRequest>(&request))
-      return node::TextReply{setting->answer + "$0\r\n\r\n"};
+    if (const auto* const config = std::get_if<node::ConfigRequest>(&request))
+      return node::config_reply(nullptr, *config);
     if (std::holds_alternative<node::RingRequest>(request)) return node::TextReply{"{\"epoch\":1}"};
     if (std::holds_alternative<node::StatusRequest>(request)) return node::TextReply{"{}"};
     if (std::holds_alternative<node::TimeRequest>(request)) return node::IntegerReply{1234567};

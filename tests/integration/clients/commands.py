@@ -439,7 +439,7 @@ def durability():
 
 def refusals():
     client = Client(1)
-    client.fails("evicts none", "CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+    client.fails("torc database", "CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
     client.fails("'MODULE' is for modules", "MODULE", "LIST")
     client.fails("`torc export`", "MIGRATE", "host", 1, "k", 0, 1000)
     client.gets(["randomkey"], "COMMAND", "LIST", "FILTERBY", "PATTERN", "RANDOM*")

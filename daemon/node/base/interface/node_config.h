@@ -119,6 +119,7 @@ struct NodeConfig {
   size_t transaction_keys_max = TransactionRequest::kKeysMax;  // of all large ones together
   size_t page_cache_bytes = 64 << 20;    // of large collections, at their coordinator
   size_t tracking_bytes_max = 64 << 20;  // of the keys that clients have cached
+  size_t eviction_bytes = 32 << 20;      // of what is known of the keys of caches (limits/)
   storage::TreeLimits tree;              // smaller only in tests
   size_t promise_slots = 1 << 15;  // keys whose promises are remembered; fewer in the simulator
   // What counts as large; less only in the simulator. Of such a record one replica sends all, and

@@ -113,6 +113,8 @@ struct PutRequest {
   uint32_t commands = 1;             // as in RecordRequest
   bool is_nx = false;                // with written_at_ms: an older value stays, too
   Chain chain{};
+  // The deletion is an eviction, which leaves a key alone that was written after this HLC.
+  std::optional<uint64_t> evicts_up_to{};
 
   bool only_sets() const { return !tombstone && !written_at_ms && !kept_under; }
   // Whether `later`, if both wait at once, may stand for this write: it fails for the same reasons,
@@ -246,11 +248,28 @@ struct FlushRequest {
   std::optional<Database> database{};  // none: all
 };
 
-// notify-keyspace-events. CONFIG SET is answered by a PutReply, and CONFIG GET by a TextReply in
-// RESP.
+// CONFIG SET notify-keyspace-events. Answered by a PutReply.
 struct NotificationsRequest {
-  std::optional<uint32_t> classes{};  // to be set, as in values/key_events.h
-  std::string answer{};               // of CONFIG GET: all before their letters
+  std::optional<uint32_t> classes{};  // as in values/key_events.h; none: no events
+};
+
+// TORC.DATABASE sets the limit of a database. Answered by a PutReply.
+struct LimitRequest {
+  Database database = 0;
+  uint64_t max_bytes = 0;  // 0 removes the limit
+  bool evicts = false;
+};
+
+// CONFIG GET, if it names settings of the cluster. Answered at once by a TextReply in RESP.
+struct ConfigRequest {
+  static constexpr std::string_view kMaxMemory = "maxmemory";
+  static constexpr std::string_view kPolicy = "maxmemory-policy";
+  static constexpr std::string_view kEvents = "notify-keyspace-events";
+  static constexpr std::array kNames{kMaxMemory, kPolicy, kEvents};
+
+  std::string answer{};                   // The Node adds the names and their values to it.
+  std::vector<std::string_view> names{};  // They are among kNames.
+  Database database = 0;
 };
 
 // The patterns of the keys that a client may see; null: all.
@@ -415,6 +434,7 @@ struct InfoRequest {                    // INFO
   std::vector<std::string> sections{};  // in small letters; empty: all
   bool is_redis_cluster = false;        // at the port of its connection
   bool is_cluster_port = false;
+  Database database = 0;  // of its connection
   // What only the server of the clients knows; it fills this in.
   uint64_t clients_connected = 0;
   uint64_t clients_accepted = 0;
@@ -517,7 +537,7 @@ using Request =
                  AutopilotRequest, HotKeysRequest, TransactionRequest, ScriptRequest, FlushRequest,
                  NotificationsRequest, PublishRequest, SubscribeRequest, TrackRequest,
                  TopicsRequest, ClientsRequest, TagRequest, BlockingRequest, UnblockRequest,
-                 SentinelRequest, DurabilityRequest, FinalizeRequest>;
+                 SentinelRequest, DurabilityRequest, FinalizeRequest, LimitRequest, ConfigRequest>;
 
 template <typename... Kinds>
 bool is_one_of(const Request& request) {
@@ -582,9 +602,10 @@ struct CausalReply {
 struct PutReply {
   // A quorum read would have found a value before; of a causal write: it replaced a value.
   bool existed = false;
-  storage::Version version{};      // of its record, which later writes can share
-  std::string kept_by{};           // at level sloppy: the members that keep it for owners, by name
-  const char* obstacle = nullptr;  // with is_nx, if it has written nothing: EXISTS or DELETED
+  storage::Version version{};  // of its record, which later writes can share
+  std::string kept_by{};       // at level sloppy: the members that keep it for owners, by name
+  // With is_nx, or for an eviction, this tells why nothing was written: EXISTS or DELETED.
+  const char* obstacle = nullptr;
 };
 
 struct StepsReply {
@@ -657,7 +678,8 @@ struct ErrorReply {
     kWrongType,
     kPlanChanged,
     kBusy,
-    kLoading,  // never of the Node: as a session passes on a refusal (resp/burst.h)
+    kLoading,    // never of the Node: as a session passes on a refusal (resp/burst.h)
+    kOverLimit,  // of a database
   };
   Code code = kError;
   std::string message;  // without the code

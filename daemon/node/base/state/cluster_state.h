@@ -9,6 +9,7 @@
 #include "daemon/node/base/interface/node_config.h"
 #include "daemon/node/base/interface/slot_masters.h"
 #include "daemon/node/base/state/cluster_view.h"
+#include "daemon/node/base/state/database_use.h"
 #include "membership/gossip.h"
 
 namespace torc::node {
@@ -36,6 +37,7 @@ class ClusterState {
   std::map<NodeId, Address> dismissal_addresses{};
   // Null until this daemon is a member, and if it has no cluster port. Set by the SlotDirectory.
   std::shared_ptr<const SlotMasters> masters{};
+  DatabaseUse databases{};  // Set by the SizeBoard.
 
   // By which requests are addressed to owners. REQUIRES: the view is set.
   const ClusterView& newest_view() const { return dismissal_view ? *dismissal_view : *view; }

@@ -101,6 +101,17 @@ ClusterView::ClusterView(std::shared_ptr<const membership::Topology> topology, T
   std::ranges::copy(topology_->body().flushes() | std::views::take(storage::kDatabases),
                     flushes_.begin());
   last_flush_ = std::ranges::max(flushes_);
+  for (const pb::DatabaseLimit& limit : topology_->body().limits()) {
+    if (limit.database() >= storage::kDatabases) continue;
+    limits_.push_back(limit);
+    limited_databases_.set(limit.database());
+    caches_[limit.database()] = limit.evicts();
+  }
+}
+
+const pb::DatabaseLimit& ClusterView::limit_of(storage::Database database) const {
+  const auto found = std::ranges::find(limits_, database, &pb::DatabaseLimit::database);
+  return found != limits_.end() ? *found : pb::DatabaseLimit::default_instance();
 }
 
 std::string ClusterView::distinct_name(NodeId member) const {

@@ -82,6 +82,13 @@ class ClusterView {
   }
   // notify-keyspace-events, as in values/key_events.h.
   uint32_t event_classes() const { return topology_->body().event_classes(); }
+  // The limits of the databases that have one.
+  std::span<const pb::DatabaseLimit> limits() const { return limits_; }
+  // Its max_bytes are 0 if the database has none.
+  const pb::DatabaseLimit& limit_of(storage::Database database) const;
+  storage::DatabaseSet limited_databases() const { return limited_databases_; }
+  // These are the databases that evict keys at their limit.
+  storage::DatabaseSet caches() const { return caches_; }
   // The cluster's version. What a version has added may be used once this has reached it.
   uint32_t version() const { return version_from(topology_->body().version()); }
   // The last epoch that was no flush.
@@ -143,6 +150,9 @@ class ClusterView {
   std::set<NodeId> uncounted_;
   storage::Flushes flushes_{};
   uint64_t last_flush_ = 0;
+  std::vector<pb::DatabaseLimit> limits_;
+  storage::DatabaseSet limited_databases_;
+  storage::DatabaseSet caches_;
 };
 
 // How long a request may take.

@@ -137,8 +137,8 @@ void object(Call& call) {
   if (call.is(1, "ENCODING")) return call.show(encoding_of(call.key(2).state));
   if (call.is(1, "FREQ")) {
     return call.fail(
-        "ERR An LFU maxmemory policy is not selected, access frequency not tracked. torc evicts "
-        "nothing: TORC.HOTKEYS names the keys that are used most");
+        "ERR An LFU maxmemory policy is not selected, access frequency not tracked. "
+        "TORC.HOTKEYS names the keys that are used most");
   }
   call.reply.integer(call.is(1, "REFCOUNT") ? 1 : 0);
 }
