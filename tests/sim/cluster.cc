@@ -43,6 +43,7 @@ node::NodeConfig node_config(const ClusterOptions& options, size_t i) {
   config.tree = options.tree;
   config.transaction_keys_max = options.transaction_keys_max;
   config.page_cache_bytes = options.page_cache_bytes;
+  config.eviction_bytes = options.eviction_bytes;
   config.permit_bytes = options.permit_bytes;
   config.copy_block_bytes = options.copy_block_bytes;
   config.repair = options.repair;
@@ -245,7 +246,7 @@ node::RequestId Cluster::submit(size_t i, node::Request request, ReplySink sink,
   const bool is_commit = std::holds_alternative<node::CommitRequest>(request);
   const auto* const blocking = std::get_if<node::BlockingRequest>(&request);
   const Duration limit =
-      kRequestTimeout * (std::holds_alternative<node::FlushRequest>(request) ? 2 : 1) +
+      kRequestTimeout * (node::is_one_of<node::FlushRequest, node::LimitRequest>(request) ? 2 : 1) +
       kAnswerMargin + more_time +
       std::chrono::milliseconds(blocking != nullptr ? blocking->timeout_ms : 0) +
       (node::is_one_of<node::KeysRequest>(request) ? std::chrono::minutes(1) : Duration(0)) +

@@ -45,6 +45,7 @@ struct ClusterOptions {
   storage::TreeLimits tree = storage::TreeLimits::tiny();
   size_t transaction_keys_max = node::NodeConfig().transaction_keys_max;
   size_t page_cache_bytes = node::NodeConfig().page_cache_bytes;
+  size_t eviction_bytes = node::NodeConfig().eviction_bytes;
   membership::GossipConfig gossip{};
   DiskConfig disk{};
   node::RepairConfig repair{};

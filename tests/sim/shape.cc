@@ -25,7 +25,7 @@ size_t flush_clients(uint64_t seed, const SimulationOptions& options) {
 // The operator counts on a fixed set of members.
 bool is_upgraded(uint64_t seed, const SimulationOptions& options) {
   const bool any = options.upgrade || Random(seed).fork("upgrade").chance(200'000);
-  return any && !options.topology && !options.autopilot && !options.grouped &&
+  return any && !options.topology && !options.autopilot && !options.grouped && !options.caches &&
          options.bug == PlantedBug::kNone;
 }
 
@@ -33,6 +33,12 @@ bool is_upgraded(uint64_t seed, const SimulationOptions& options) {
 bool is_grouped(uint64_t seed, const SimulationOptions& options) {
   const bool any = options.grouped || Random(seed).fork("grouped").chance(200'000);
   return any && !is_upgraded(seed, options) && options.bug == PlantedBug::kNone;
+}
+
+// The previous release has no limits.
+size_t cache_clients(uint64_t seed, const SimulationOptions& options) {
+  const bool any = options.caches || Random(seed).fork("caches").chance(200'000);
+  return any && !is_upgraded(seed, options) && options.bug == PlantedBug::kNone ? 4 : 0;
 }
 
 ClusterOptions cluster_options(uint64_t seed, const SimulationOptions& options) {
@@ -89,6 +95,8 @@ ClusterOptions cluster_options(uint64_t seed, const SimulationOptions& options) 
   // Coordinators keep a few pages, or none.
   if (Random pages = Random(seed).fork("pages"); pages.chance(400'000))
     cluster.page_cache_bytes = pages.coin() ? 0 : 4000;
+  // Members know only a few keys of a cache at a time, or a thousand.
+  cluster.eviction_bytes = Random(seed).fork("eviction").coin() ? 2000 : 256 << 10;
   Random founding = Random(seed).fork("founding");
   if (founding.chance(200'000))
     cluster.bootstrap_expect = static_cast<uint32_t>(founding.range(1, options.nodes));
@@ -160,6 +168,7 @@ Shape shape_of(uint64_t seed, const SimulationOptions& options) {
           .transaction_clients = transaction_clients(seed, options),
           .queue_workers = queue_workers(seed, options),
           .flush_clients = flush_clients(seed, options),
+          .cache_clients = cache_clients(seed, options),
           .is_upgraded = is_upgraded(seed, options)};
 }
 

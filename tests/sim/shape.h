@@ -20,6 +20,7 @@ struct Shape {
   size_t transaction_clients = 0;
   size_t queue_workers = 0;
   size_t flush_clients = 0;
+  size_t cache_clients = 0;
   bool is_upgraded = false;
 };
 

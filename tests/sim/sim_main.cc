@@ -45,6 +45,7 @@ struct Flags {
   bool transactions = false;
   bool queues = false;
   bool flushes = false;
+  bool caches = false;
   bool upgrade = false;
   bool grouped = false;
   bool rules = false;
@@ -68,7 +69,8 @@ std::string command_line(const Flags& flags, uint64_t seed) {
          (flags.lasting_cuts ? " --lasting-cuts" : "") + (flags.causal ? " --causal" : "") +
          (flags.atomic ? " --atomic" : "") + (flags.transactions ? " --transactions" : "") +
          (flags.queues ? " --queues" : "") + (flags.flushes ? " --flushes" : "") +
-         (flags.upgrade ? " --upgrade" : "") + (flags.grouped ? " --grouped" : "") +
+         (flags.caches ? " --caches" : "") + (flags.upgrade ? " --upgrade" : "") +
+         (flags.grouped ? " --grouped" : "") +
          (flags.without.empty() ? "" : " --without " + flags.without);
 }
 
@@ -164,6 +166,7 @@ int main(int argc, char** argv) {
   app.add_flag("--transactions", flags.transactions, "transactions over several keys, likewise");
   app.add_flag("--queues", flags.queues, "workers that block for jobs, likewise");
   app.add_flag("--flushes", flags.flushes, "clients that flush a database, likewise");
+  app.add_flag("--caches", flags.caches, "clients that fill databases with a limit, likewise");
   app.add_flag("--upgrade", flags.upgrade,
                "daemons of two releases, which are finalized, likewise");
   app.add_flag("--grouped", flags.grouped, "the policy grouped, with cluster ports, likewise");
@@ -200,6 +203,7 @@ int main(int argc, char** argv) {
   options.transactions = flags.transactions;
   options.queues = flags.queues;
   options.flushes = flags.flushes;
+  options.caches = flags.caches;
   options.upgrade = flags.upgrade;
   options.grouped = flags.grouped;
   options.verbose = flags.verbose;

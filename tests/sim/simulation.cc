@@ -10,6 +10,7 @@
 #include "daemon/node/values/key_events.h"
 #include "tests/sim/atomic_workload.h"
 #include "tests/sim/attrition.h"
+#include "tests/sim/cache_workload.h"
 #include "tests/sim/causal_workload.h"
 #include "tests/sim/copies.h"
 #include "tests/sim/flush_workload.h"
@@ -56,6 +57,7 @@ class Run {
         transactions_(cluster_, shape_.transaction_clients, cluster_.random().fork("transactions")),
         queues_(cluster_, shape_.queue_workers, cluster_.random().fork("queues")),
         flushes_(cluster_, shape_.flush_clients, cluster_.random().fork("flushes")),
+        caches_(cluster_, shape_.cache_clients, cluster_.random().fork("caches")),
         operators_(cluster_, shape_.operators, cluster_.random().fork("operators")) {
     if (options.autopilot) {
       attrition_.emplace(cluster_, options.nodes, shape_.cluster.out_after,
@@ -88,6 +90,7 @@ class Run {
     transactions_.check();
     queues_.check();
     flushes_.check();
+    caches_.check();
     if (queues_.has_workers()) {
       Random random = cluster_.random().fork("refusals");
       const auto trouble = static_cast<DiskTrouble>(random.below(3));
@@ -158,6 +161,7 @@ class Run {
     transactions_.start();
     queues_.start();
     flushes_.start();
+    caches_.start();
     // Among many other faults the autopilot has few chances.
     if (!faults_.active() && !(attrition_ && random_.coin())) faults_.start();
     if (options_.lasting_cuts) faults_.cut_until_healed();
@@ -173,6 +177,7 @@ class Run {
     transactions_.stop();
     queues_.stop();
     flushes_.stop();
+    caches_.stop();
     if (!step(kDrainMax, [this] { return requests_running() == 0; })) {
       fail_stuck("requests still run after all faults have ended");
     }
@@ -187,6 +192,7 @@ class Run {
     transactions_.start();
     queues_.start();
     flushes_.start();
+    caches_.start();
     operators_.start();
     if (!faults_.active()) faults_.start();
     if (options_.lasting_cuts) faults_.cut_until_healed();
@@ -199,6 +205,7 @@ class Run {
     transactions_.stop();
     queues_.stop();
     flushes_.stop();
+    caches_.stop();
     if (!step(2 * kDrainMax,
               [this] { return operators_.requests_running() == 0 && requests_running() == 0; })) {
       fail_stuck("requests still run after all faults have ended");
@@ -246,6 +253,7 @@ class Run {
     std::vector<std::string> keys = history_.keys();
     std::ranges::copy(atomic_.keys(), std::back_inserter(keys));
     std::ranges::copy(flushes_.keys(), std::back_inserter(keys));
+    std::ranges::copy(caches_.keys(), std::back_inserter(keys));
     std::string difference = "?";
     const Instant end = cluster_.now() + 6 * kSettleMax;
     while (cluster_.verdict().clean() && cluster_.now() < end && !difference.empty()) {
@@ -330,7 +338,7 @@ class Run {
   size_t requests_running() const {
     return workload_.requests_running() + causal_.requests_running() + atomic_.requests_running() +
            transactions_.requests_running() + queues_.requests_running() +
-           flushes_.requests_running();
+           flushes_.requests_running() + caches_.requests_running();
   }
 
   void drain(const char* stuck) {
@@ -378,6 +386,8 @@ class Run {
         .transactions = transactions_.figures(),
         .jobs = queues_.jobs_taken(),
         .flushes = flushes_.flushes(),
+        .evictions = caches_.evictions_seen(),
+        .over_limit = caches_.refusals_seen(),
         .unavailable = work.unavailable,
         .timeouts = work.timeouts,
         .errors = work.errors,
@@ -426,6 +436,7 @@ class Run {
   TransactionWorkload transactions_;
   QueueWorkload queues_;
   FlushWorkload flushes_;
+  CacheWorkload caches_;
   Operators operators_;
   std::optional<Attrition> attrition_;
   std::optional<RollingUpgrade> upgrade_;

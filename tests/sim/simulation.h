@@ -36,6 +36,8 @@ struct SimulationOptions {
   // Some push jobs, and others block for them, likewise.
   bool queues = false;
   bool flushes = false;
+  // Some fill databases that have a limit, likewise; never while the cluster is upgraded.
+  bool caches = false;
   // The cluster begins with the previous release, likewise; not while its topology changes.
   bool upgrade = false;
   // The cluster has the policy grouped, likewise; never while it is upgraded.

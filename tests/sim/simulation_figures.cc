@@ -29,6 +29,8 @@ void SimulationFigures::add(const SimulationFigures& other) {
   transactions.add(other.transactions);
   jobs += other.jobs;
   flushes += other.flushes;
+  evictions += other.evictions;
+  over_limit += other.over_limit;
   attrition.add(other.attrition);
   crashes += other.crashes;
   stops += other.stops;
@@ -68,6 +70,7 @@ std::string SimulationFigures::to_string() const {
          "\ntransactions and their reads: " + n(transactions.done) + " answered, " +
          n(transactions.refused) + " not\n" + transactions.pipelines.to_string() +
          "\njobs taken: " + n(jobs) + "; flushes: " + n(flushes) +
+         "; evictions seen: " + n(evictions) + "; writes over a limit: " + n(over_limit) +
          "\nnot answered so: " + n(unavailable) + " unavailable, " + n(timeouts) + " timeouts, " +
          n(errors) + " errors, " + n(unknown) + " unknown\n" + "faults: " + n(crashes) +
          " kills, " + n(stops) + " stops, " + n(mass_crashes) + " of many at once, " +

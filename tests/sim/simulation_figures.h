@@ -24,6 +24,8 @@ struct SimulationFigures {
   TransactionFigures transactions{};
   uint64_t jobs = 0;  // taken by blocking commands
   uint64_t flushes = 0;
+  uint64_t evictions = 0;   // that clients have seen
+  uint64_t over_limit = 0;  // writes that were refused for that
   uint64_t unavailable = 0;
   uint64_t timeouts = 0;
   uint64_t errors = 0;
