@@ -118,7 +118,7 @@ struct Command {
   // or an intent.
   bool is_unconditional() const {
     const auto* const put = as<PutRequest>();
-    return put != nullptr && !put->written_at_ms && !put->kept_under;
+    return put != nullptr && !put->written_at_ms && !put->kept_under && !put->evicts_up_to;
   }
   // Returns true if the command is unconditional, and its answer does not depend on the record
   // either.

@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "daemon/node/base/runtime/task.h"
@@ -49,6 +50,8 @@ struct CoordinatorContext {
 
   // This is the ReceiverCount of values/keyspace.h. The Node sets it.
   std::function<int64_t(const pb::Publication&)> count_receivers{};
+  // Gets each key of a cache that a client has read. Limits sets it.
+  std::function<void(std::string_view key)> on_cache_read{};
 
   Scheduler scheduler{};
   // The open rows are found by their RoundId. The ids begin at a random number, so that a reply

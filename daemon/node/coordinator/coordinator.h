@@ -15,6 +15,7 @@
 #include "daemon/node/base/shared/topology_hooks.h"
 #include "daemon/node/coordinator/batch.h"
 #include "daemon/node/coordinator/recovery.h"
+#include "daemon/node/coordinator/write_brake.h"
 
 namespace torc::node {
 
@@ -106,6 +107,7 @@ class Coordinator final : public Part {
   TopologyHooks& hooks_;
   CoordinatorContext context_;
   Recovery recovery_{context_};
+  WriteBrake brake_{cluster_};
   std::vector<std::unique_ptr<Batch>> batches_;
   // A queue is found by a hash of its key.
   absl::flat_hash_map<uint64_t, Queue, std::identity> queues_;

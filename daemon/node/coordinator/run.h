@@ -86,6 +86,8 @@ struct Run {
   bool may_stop_early = true;
   // Commands that need more disk space than this allows are refused.
   Admission admission = Admission::kAll;
+  storage::DatabaseSet full_databases{};  // These refuse the commands that add data.
+  storage::DatabaseSet caches{};          // Only the keys of these may be evicted.
   bool may_be_out = false;  // This is ClusterState::may_be_out(), for the daemon's own commands.
   uint64_t clock = 0;       // This is the daemon's HLC.
   std::optional<uint64_t> begin_ms{};  // This is ExpiryClock::begin_ms().
@@ -151,6 +153,11 @@ struct Run {
 inline ErrorReply disk_full_error() {
   return {ErrorReply::kDiskFull,
           "nothing has happened: too few replicas have room on their disks; see torc status"};
+}
+// For the limit of a database it has the words of Redis, which libraries look for.
+inline ErrorReply refusal_of(const DiskGate& gate) {
+  if (!gate.has_met_limit) return disk_full_error();
+  return {ErrorReply::kOverLimit, "command not allowed when used memory > 'maxmemory'."};
 }
 ErrorReply too_large_error(const std::string& verb, size_t bytes_max);
 
