@@ -8,9 +8,10 @@ namespace {
 
 // The main loop, the listeners, and what the store has open beside its tables.
 constexpr size_t kOwnFiles = 64;
-constexpr size_t kHttpFiles = 112;  // HttpServer's connections, and its own files
-constexpr size_t kThreadFiles = 6;  // the event loop of a client thread
-constexpr size_t kSharedMin = 160;  // leaves RocksDB the 20 files that it takes at least
+constexpr size_t kHttpFiles = 112;          // HttpServer's connections, and its own files
+constexpr size_t kThreadFiles = 6;          // the event loop of a client thread
+constexpr size_t kSharedMin = 160;          // leaves RocksDB the 20 files that it takes at least
+constexpr size_t kOpenTablesMax = 1 << 20;  // where the process has no limit
 
 size_t fixed_files(size_t client_threads) {
   return kOwnFiles + kHttpFiles + kThreadFiles * client_threads;
@@ -34,6 +35,8 @@ void plan_files(size_t files, EventLoopConfig& loop, storage::StoreMemory& store
   take(loop.peers.links_out_max, for_links);
   take(store.tables_max, left / 3);
   take(loop.clients.clients_max, left);
+  // To open a table is to read its whole index and filter, so all tables should stay open.
+  store.tables_max = std::min(store.tables_max + left, kOpenTablesMax);
 }
 
 }  // namespace torc::shell

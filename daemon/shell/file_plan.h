@@ -12,7 +12,7 @@ namespace torc::shell {
 // The least that a daemon with so many client threads can work with.
 size_t files_min(size_t client_threads);
 
-// Lowers the limits in `loop` and `store` until together they fit.
+// Lowers the limits in `loop` and `store` until together they fit. Tables get what is left over.
 // REQUIRES: files >= files_min(loop.clients.threads).
 void plan_files(size_t files, EventLoopConfig& loop, storage::StoreMemory& store);
 

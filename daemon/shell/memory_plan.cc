@@ -9,7 +9,6 @@ namespace torc::shell {
 namespace {
 
 constexpr size_t kMib = 1 << 20;
-constexpr size_t kTableBytes = kMib * 4 / 3;  // assumed for the filter and index of an open table
 constexpr size_t kBufferBytes = 128 * kMib;
 // What the buffers may hold beside the longest backlog.
 constexpr size_t kSpareBytes = 16 * kMib;
@@ -26,7 +25,8 @@ size_t plan_memory(size_t bytes, EventLoopConfig& loop, storage::StoreMemory& st
   const auto share = [&](size_t hundredths) { return bytes / 100 * hundredths; };
   store.cache_bytes = share(24);
   store.memtable_bytes = share(10);
-  store.tables_max = std::min(share(12) / kTableBytes, store.tables_max);
+  store.index_bytes = share(12);
+  store.pins_old_indexes = false;
 
   // Each thread can take one command, one value and one listing beyond its share.
   loop.clients.threads =

@@ -39,6 +39,10 @@ namespace fs = std::filesystem;
 
 // A batch of so many bytes holds large values.
 constexpr size_t kLargeBatchBytes = 1 << 20;
+// A small value is cached by itself, and to cache its block as well takes a fifth of the read. But
+// RocksDB caches the blocks of an index only together with it. So one read in so many does both,
+// which soon brings in the parts of the indexes that are used often.
+constexpr uint32_t kReadsPerFill = 8;
 
 std::string_view view(const rocksdb::Slice& bytes) {
   return {bytes.data(), bytes.size()};
@@ -86,6 +90,7 @@ struct RocksEngine::Impl {
   const size_t memtable_bytes;
   // RocksDB finds a record by twenty reads of memory, one after the other; this one by two.
   ValueCache values;
+  std::atomic<uint32_t> table_reads = 0;
   SpaceReclaimer reclaimer;
   Checkpoints checkpoints;
 
@@ -107,7 +112,10 @@ struct RocksEngine::Impl {
     return batch;
   }
   Status write(rocksdb::WriteBatch& batch, bool sync, std::span<const std::string_view> keys = {}) {
-    std::call_once(first_write, [this] { damage->wait_for_writes(*db); });
+    std::call_once(first_write, [this] {
+      damage->wait_for_writes(*db);
+      if (damage->words().empty()) reclaimer.rewrite_old_tables();
+    });
     if (Status status = torn.check(); !status.ok()) return status;
     if (batch.GetDataSize() >= kLargeBatchBytes) limit_memtables(*db, memtable_bytes);
     rocksdb::WriteOptions options;
@@ -270,8 +278,8 @@ std::vector<Result<std::optional<std::string>>> RocksEngine::multi_get(
   std::vector<rocksdb::Status> statuses(misses.size());
   rocksdb::DB& db = *impl_->db;
   rocksdb::ReadOptions options;
-  // A small value is cached by itself. To cache its block as well takes a fifth of the read.
-  options.fill_cache = has_large || are_neighbours(slices);
+  options.fill_cache =
+      has_large || are_neighbours(slices) || ++impl_->table_reads % kReadsPerFill == 0;
   db.MultiGet(options, db.DefaultColumnFamily(), misses.size(), slices.data(), values.data(),
               statuses.data());
   for (size_t m = 0; m < misses.size(); ++m) {

@@ -18,8 +18,15 @@ namespace torc::storage {
 struct StoreMemory {
   size_t cache_bytes = 320 << 20;     // of values and blocks that were used lately
   size_t memtable_bytes = 192 << 20;  // of writes that are in no table yet; then writes wait
-  // Tables that are open at once. Each keeps its filter and index, about 1 MiB with small records.
+  // The cache has so much more room for the indexes and filters of tables, but at most half of
+  // `cache_bytes`.
+  size_t index_bytes = 128 << 20;
+  // Tables that are open at once. Each takes a file descriptor, and a few KiB of the cache.
   size_t tables_max = 1536;
+  // A table of an earlier release has its index and its filter in one piece each, of about 1 MiB.
+  // If this is true, they stay in memory until the table is rewritten, even beyond the cache's
+  // size.
+  bool pins_old_indexes = true;
 };
 
 // What to do with a store that is behind (Verdict::kBehind).

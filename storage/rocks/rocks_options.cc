@@ -16,6 +16,7 @@
 #include "storage/rocks/hash_memtable.h"
 #include "storage/rocks/info_log.h"
 #include "storage/rocks/log_space.h"
+#include "storage/rocks/table_partitions.h"
 
 namespace torc::storage {
 namespace {
@@ -29,15 +30,14 @@ constexpr uint64_t kTableBytesMin = 4 << 20;
 constexpr uint64_t kTableBytesMax = 64 << 20;
 constexpr uint64_t kTablesOfDisk = 160;
 
-// The index of a table stays in memory, and holds the first and last key of each block. So one
-// begins or ends with a long key only after so many times its length: else all long keys would be
-// in memory.
+// The index of a table holds the last key of each block. So a block ends at a long key only after
+// so many times its length: else the index would be as large as the table.
 constexpr size_t kBytesPerIndexByte = 64;
-// Such a value begins a block, or a look at any partition of the keys before it would read it.
+// Such a value begins a block, or each read of a key before it would read it.
 constexpr size_t kOwnBlockBytesMin = 16 << 10;
-// A pass over all partitions reads a block once for each that it spans, also for empty ones. So a
-// large block ends before that comes to so many times the length of the key. This cuts more often
-// than the rule above only where blocks span 8 partitions, so at most once in 8 partitions.
+// A pass over all partitions reads a block once for each that has keys in it. So a large block
+// ends before that can come to so many times the length of the key. This cuts more often than the
+// rule above only where blocks span 8 partitions, so at most once in 8 partitions.
 constexpr size_t kReadBytesPerIndexByte = 8 * kBytesPerIndexByte;
 
 class BlockPolicy : public rocksdb::FlushBlockPolicy {
@@ -75,6 +75,44 @@ struct BlockPolicyFactory : rocksdb::FlushBlockBySizePolicyFactory {
     return new BlockPolicy(FlushBlockBySizePolicyFactory::NewFlushBlockPolicy(options, block));
   }
 };
+
+std::shared_ptr<rocksdb::Cache> make_block_cache(const StoreMemory& memory) {
+  rocksdb::LRUCacheOptions cache;
+  cache.capacity = memory.cache_bytes - value_cache_bytes(memory.cache_bytes) +
+                   std::min(memory.index_bytes, memory.cache_bytes / 2);
+  // A block stays only if it fits into its shard, and the index of an old table can have megabytes.
+  cache.num_shard_bits = 4;
+  // Blocks that are read only once cannot push indexes and filters out of this part.
+  cache.high_pri_pool_ratio = 0.8;
+  return rocksdb::NewLRUCache(cache);
+}
+
+rocksdb::BlockBasedTableOptions make_table_options(const StoreMemory& memory) {
+  rocksdb::BlockBasedTableOptions table;
+  table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
+  // Indexes and filters are cut into blocks of 4 KiB, so a read that misses them in the cache
+  // fetches only one such block of each.
+  table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+  table.partition_filters = true;
+  table.index_block_restart_interval = 4;
+  // With the exact last key of each block, the index tells the size of a large record
+  // (Engine::approximate_bytes_of), and a range that begins behind a block does not read it.
+  table.index_shortening = rocksdb::BlockBasedTableOptions::IndexShorteningMode::kNoShortening;
+  table.flush_block_policy_factory = std::make_shared<BlockPolicyFactory>();
+  // table_footer.cc knows these two.
+  table.format_version = 5;
+  table.checksum = rocksdb::kXXH3;
+
+  // All that a table has in memory counts as part of the cache, so memory does not grow with data.
+  table.block_cache = make_block_cache(memory);
+  table.cache_index_and_filter_blocks = true;
+  table.metadata_cache_options.top_level_index_pinning = rocksdb::PinningTier::kNone;
+  table.metadata_cache_options.unpartitioned_pinning =
+      memory.pins_old_indexes ? rocksdb::PinningTier::kAll : rocksdb::PinningTier::kNone;
+  table.cache_usage_options.options_overrides[rocksdb::CacheEntryRole::kBlockBasedTableReader]
+      .charged = rocksdb::CacheEntryRoleOptions::Decision::kEnabled;
+  return table;
+}
 
 }  // namespace
 
@@ -120,23 +158,8 @@ rocksdb::Options make_options(StoreMemory& memory, uint64_t disk_bytes) {
     break;
   }
 
-  rocksdb::BlockBasedTableOptions table;
-  table.block_cache =
-      rocksdb::NewLRUCache(memory.cache_bytes - value_cache_bytes(memory.cache_bytes));
-  table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
-  // Filters and indexes stay in memory as long as their table is open. To look them up among the
-  // cached blocks took a third of a read.
-  table.cache_index_and_filter_blocks = false;
-  // The index has the first key of each block, so an iterator whose range ends before it does not
-  // read the block. Else each look at an empty partition reads the next value, of up to 16 MiB.
-  table.index_type = rocksdb::BlockBasedTableOptions::kBinarySearchWithFirstKey;
-  // And the last one, so that a range that begins behind it does not read the block either.
-  table.index_shortening = rocksdb::BlockBasedTableOptions::IndexShorteningMode::kNoShortening;
-  table.flush_block_policy_factory = std::make_shared<BlockPolicyFactory>();
-  // table_footer.cc knows these two.
-  table.format_version = 5;
-  table.checksum = rocksdb::kXXH3;
-  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(make_table_options(memory)));
+  options.table_properties_collector_factories = {partition_collectors()};
 
   options.info_log_level = rocksdb::InfoLogLevel::WARN_LEVEL;
   options.max_log_file_size = 4 << 20;

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "storage/rocks/rocks_status.h"
+#include "storage/rocks/table_partitions.h"
 
 namespace torc::storage {
 namespace {
@@ -56,6 +57,7 @@ class Probe {
 Status RocksScan::run(rocksdb::ReadOptions options, std::string_view begin, std::string_view end,
                       const Engine::Visitor& visit) {
   options.fill_cache = false;
+  options.table_filter = table_filter_for(begin, end);
   rocksdb::Slice bound = end;  // of the present piece of the range; empty: none
   if (!end.empty()) options.iterate_upper_bound = &bound;
   Probe probe(db_, options);

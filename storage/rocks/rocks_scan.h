@@ -33,9 +33,9 @@ class RocksScan {
  public:
   explicit RocksScan(rocksdb::DB& db) : db_(db) {}
 
-  // As Engine::scan(). Puts nothing into the block cache. May also fail for the next table behind
-  // the range, or for damage in a deleted range. Can miss damage between two deleted ranges, if the
-  // first still holds over 256 KiB and no key is visited between it and the damage.
+  // As Engine::scan(). Puts no records into the block cache. May also fail for the next block or
+  // table behind the range, or for damage in a deleted range. Can miss damage between two deleted
+  // ranges, if the first still holds over 256 KiB and no key is visited between it and the damage.
   Status run(rocksdb::ReadOptions options, std::string_view begin, std::string_view end,
              const Engine::Visitor& visit);
 

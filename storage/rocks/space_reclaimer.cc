@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "storage/rocks/data_dir.h"
+#include "storage/rocks/table_partitions.h"
 
 namespace torc::storage {
 namespace {
@@ -30,11 +31,19 @@ SpaceReclaimer::~SpaceReclaimer() {
 }
 
 void SpaceReclaimer::reclaim(std::string_view begin, std::string_view end) {
+  add_range(begin, end);
+  wake();
+}
+
+void SpaceReclaimer::rewrite_old_tables() {
   {
     const std::lock_guard lock(mutex_);
-    begin_ = end_.empty() ? std::string(begin) : std::min(begin_, std::string(begin));
-    end_ = std::max(end_, std::string(end));
+    seeks_old_tables_ = true;
   }
+  wake();
+}
+
+void SpaceReclaimer::wake() {
   if (thread_.joinable()) {
     changed_.notify_one();
   } else {
@@ -42,10 +51,34 @@ void SpaceReclaimer::reclaim(std::string_view begin, std::string_view end) {
   }
 }
 
+void SpaceReclaimer::add_range(std::string_view begin, std::string_view end) {
+  const std::lock_guard lock(mutex_);
+  begin_ = end_.empty() ? std::string(begin) : std::min(begin_, std::string(begin));
+  end_ = std::max(end_, std::string(end));
+}
+
+void SpaceReclaimer::add_old_tables() {
+  rocksdb::TablePropertiesCollection properties;
+  if (!db_.GetPropertiesOfAllTables(&properties).ok()) return;  // the next start tries again
+  std::vector<rocksdb::LiveFileMetaData> tables;
+  db_.GetLiveFilesMetaData(&tables);
+  for (const rocksdb::LiveFileMetaData& table : tables) {
+    const auto found = properties.find(table.db_path + table.name);
+    if (found != properties.end() && !lists_partitions(*found->second))
+      add_range(table.smallestkey, table.largestkey);
+  }
+}
+
 void SpaceReclaimer::run() {
   std::unique_lock lock(mutex_);
   while (true) {
-    changed_.wait(lock, [this] { return stopping_ || !end_.empty(); });
+    changed_.wait(lock, [this] { return stopping_ || seeks_old_tables_ || !end_.empty(); });
+    if (!stopping_ && std::exchange(seeks_old_tables_, false)) {
+      lock.unlock();
+      add_old_tables();
+      lock.lock();
+      continue;
+    }
     changed_.wait_for(lock, kGatherTime, [this] { return stopping_.load(); });
     if (stopping_) return;
     const std::string begin = std::exchange(begin_, {});

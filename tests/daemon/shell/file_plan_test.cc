@@ -30,7 +30,15 @@ TEST_CASE("file plan: 14,000 files are enough for all clients and tables") {
   storage::StoreMemory store;
   plan_files(14'000, loop, store);
   CHECK(loop.clients.clients_max == EventLoopConfig().clients.clients_max);
-  CHECK(store.tables_max == storage::StoreMemory().tables_max);
+  CHECK(store.tables_max >= storage::StoreMemory().tables_max);
+}
+
+TEST_CASE("file plan: tables get the files that nothing else needs") {
+  EventLoopConfig loop;
+  storage::StoreMemory store;
+  plan_files(65'536, loop, store);
+  CHECK(store.tables_max > 45'000);
+  CHECK(store.tables_max + loop.clients.clients_max < 65'536);
 }
 
 }  // namespace

@@ -12,14 +12,14 @@ TEST_CASE("memory plan: the shares leave room for the program, and each is enoug
     loop.clients.threads = 64;
     storage::StoreMemory store;
     const size_t values = plan_memory(mib << 20, loop, store);
-    const size_t tables = store.tables_max * 4 / 3 << 20;
+    CHECK(store.tables_max == storage::StoreMemory().tables_max);
     const resp::BudgetLimits& clients = loop.clients.budget;
     // A large value is counted where it enters: by its client's permit, or by one of the Node.
-    const size_t all = store.cache_bytes + store.memtable_bytes + tables + clients.buffer_bytes +
-                       clients.running_max * node::kSmallBytesMax + clients.command_bytes +
-                       clients.answer_bytes + clients.report_bytes + clients.scan_bytes +
-                       5 * loop.node.permit_bytes + loop.node.offered_bytes_max +
-                       loop.storage.completed_bytes_max + values;
+    const size_t all = store.cache_bytes + store.index_bytes + store.memtable_bytes +
+                       clients.buffer_bytes + clients.running_max * node::kSmallBytesMax +
+                       clients.command_bytes + clients.answer_bytes + clients.report_bytes +
+                       clients.scan_bytes + 5 * loop.node.permit_bytes +
+                       loop.node.offered_bytes_max + loop.storage.completed_bytes_max + values;
     CHECK(loop.clients.threads * resp::SessionLimits().command_bytes_max <= (mib << 20) / 4);
     CHECK(all <= (mib << 20) / 100 * 97);
     CHECK(all >= (mib << 20) / 5 * 2);

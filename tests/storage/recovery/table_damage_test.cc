@@ -104,30 +104,34 @@ void damage_middle(const fs::path& dir) {
 }
 
 // If it did, each look at an empty partition would cost as much as the next large value.
-TEST_CASE("rocks engine: a scan does not read a value outside its range") {
+TEST_CASE("rocks engine: a scan of an empty partition does not read the value beside it") {
   const TempDir temp;
   const fs::path dir = temp.data();
   {
     const auto engine = RocksEngine::open(dir);
     REQUIRE(engine);
-    write(**engine, "a");
+    write(**engine, data_key(1, "a"));
     std::string value;
     for (uint32_t state = 1; value.size() < 200'000; state = state * 1664525u + 1013904223u) {
       value.push_back(static_cast<char>(state >> 24));  // it does not compress
     }
-    const Mutation large{"x00", value};
+    const Mutation large{data_key(3, "x"), value};
     REQUIRE((*engine)->write(std::span(&large, 1), true).ok());
-    write(**engine, "z00");
+    write(**engine, data_key(5, "z"));
   }
   damage_middle(dir);
 
   const auto engine = RocksEngine::open(dir);
   REQUIRE(engine);
-  const auto go_on = [](std::string_view, std::string_view) { return true; };
-  CHECK((*engine)->scan("b", "c", go_on).ok());
-  CHECK((*engine)->scan("x1", "x2", go_on).ok());
+  const auto scan = [&](uint32_t partition) {
+    const KeyRange range = partition_range(partition);
+    return (*engine)->scan(range.begin, range.end, [](auto, auto) { return true; });
+  };
+  CHECK(scan(2).ok());
+  CHECK(scan(4).ok());
+  CHECK(scan(5).ok());
   CHECK((*engine)->damage().empty());
-  CHECK((*engine)->scan("b", "y", go_on).code() == StatusCode::kCorruption);
+  CHECK(scan(3).code() == StatusCode::kCorruption);
 }
 
 TEST_CASE("rocks engine: it takes writes after a start, however many tables lie on a damaged one") {
@@ -377,7 +381,7 @@ TEST_CASE("table footer: no wrong bit of a table aborts a reader, or changes a v
 TEST_CASE("table footer: a store opens with damage at which RocksDB aborts, and names the file") {
   const OneTable store;
   SUBCASE("the properties claim a hash index") {
-    store.damage(store.sound.rfind("fullfilter.") - 9, "\x80");
+    store.damage(store.sound.rfind("partitionedfilter.") - 9, "\x80");
   }
   SUBCASE("the footer claims a block of petabytes") {
     store.damage(store.sound.size() - 50, std::string(7, '\xff'));

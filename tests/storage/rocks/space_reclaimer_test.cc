@@ -3,10 +3,12 @@
 #include <doctest/doctest.h>
 #include <sys/fsuid.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <future>
 #include <memory>
 
+#include "storage/rocks/rocks_engine.h"
 #include "tests/storage/plain_db.h"
 
 namespace torc::storage::space_reclaimer_test {
@@ -49,6 +51,29 @@ TEST_CASE("space reclaimer: it waits while no file can be created") {
   for (int ms = 0; ms < 20'000 && current_log(*db) == log; ++ms)
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   CHECK(current_log(*db) != log);
+}
+
+TEST_CASE("space reclaimer: the first write has the tables of an earlier release rewritten") {
+  const TempDir dir;
+  const Mutation mutation{"new", "value"};
+  REQUIRE((*RocksEngine::open(dir.data()))->write(std::span(&mutation, 1), true).ok());
+  {
+    const auto db = open_plain_db(dir);  // writes tables with the index in one piece
+    REQUIRE(db->Put({}, "old", "value").ok());
+    REQUIRE(db->Flush({}).ok());
+  }
+  const auto old_tables = files_of(dir.data(), ".sst");
+  const auto has_old_table = [&] {
+    return std::ranges::any_of(old_tables,
+                               [](auto& path) { return std::filesystem::exists(path); });
+  };
+  const auto engine = *RocksEngine::open(dir.data());
+  REQUIRE(has_old_table());
+  REQUIRE(engine->write(std::span(&mutation, 1), true).ok());
+  for (int ms = 0; ms < 20'000 && has_old_table(); ++ms)
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  CHECK_FALSE(has_old_table());
+  CHECK(engine->get("old").value() == "value");
 }
 
 }  // namespace
