@@ -131,6 +131,21 @@ TEST_CASE("huge partition: it is not read again while it is not written") {
   CHECK(story.node(1).metrics().compared_bytes == before);
 }
 
+TEST_CASE("huge partition: the first long pass is followed by its whole rest") {
+  HugeStory story;
+  story.fill(5);
+  story.run_for(seconds(60));  // passes are short now, since nothing is written
+  story.steer(0, {.rate = story.bytes / 20, .paused = {}});
+  const uint64_t before = story.node(1).metrics().compared_bytes;
+  for (int second = 0; second < 150; ++second) {
+    story.submit(0, put_request(story.keys[0], "again"), [](const node::Reply*) {});
+    story.run_for(seconds(1));
+  }
+  const uint64_t read = story.node(1).metrics().compared_bytes - before;
+  CHECK(read > story.bytes / 2);
+  CHECK(read < story.bytes * 3 / 2);
+}
+
 TEST_CASE("huge partition: before an upgrade is finalized, it is compared as a whole") {
   HugeStory story(true);
   story.fill(5);

@@ -128,6 +128,7 @@ std::optional<uint32_t> Comparer::next_partition() {
   if (next_ == 0) {
     pass_began_ = runtime_.now.at;
     pass_bytes_ = pass_waste_bytes_ = 0;
+    read_before_pass_ = runtime_.metrics.compared_bytes;
   }
   const uint64_t past_ms = expiry_.past_ms();
   while (next_ < cluster_.view->partitions()) {
@@ -141,7 +142,11 @@ std::optional<uint32_t> Comparer::next_partition() {
     return std::nullopt;
   next_ = 0;
   const Duration interval = runtime_.config.repair.pass_interval;
-  pass_took_ = std::min(runtime_.now.at - pass_began_, pass_took_ * 2 + kShortPass);
+  // Without the time of its reads, a large store would be read many times before it got its rest.
+  const Duration reading = std::chrono::seconds(
+      (runtime_.metrics.compared_bytes - read_before_pass_) / cluster_.view->migration_rate());
+  pass_took_ =
+      std::min(runtime_.now.at - pass_began_, std::max(pass_took_ * 2 + kShortPass, reading));
   const bool is_due = std::exchange(is_next_due_, false);
   const double waste =
       static_cast<double>(pass_waste_bytes_) / static_cast<double>(pass_bytes_ + 1);

@@ -56,8 +56,8 @@ class Comparer {
   static constexpr uint32_t kWholePass = 10;
   // After a pass it rests at least so many times as long as the pass took: on a busy cluster with
   // much data, comparing takes a small part of the machines. A pass that took far longer than the
-  // one before has mostly waited, as for members in trouble: it counts for twice that one, and a
-  // short pass.
+  // one before has mostly waited, as for members in trouble: it counts for twice that one and a
+  // short pass, or for as long as the bytes that it has read here take at the cluster's rate.
   static constexpr int kRest = 9;
   // The rest shrinks with the share of deleted and expired bytes, to none at this one.
   static constexpr double kWasteMax = 0.125;
@@ -222,6 +222,7 @@ class Comparer {
   Instant pass_began_{};
   uint64_t pass_bytes_ = 0;        // that this pass has read
   uint64_t pass_waste_bytes_ = 0;  // of them
+  uint64_t read_before_pass_ = 0;  // the metric compared_bytes, when it began
   Duration pass_took_{};           // the last one; as far as it counts
   Instant pass_at_{};              // when the next pass may begin
   bool is_next_due_ = false;       // it begins at once: what this pass has left behind is suspected
