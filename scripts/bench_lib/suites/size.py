@@ -2,19 +2,34 @@
 
 50 connections with 16 requests in flight, and values of 100 random bytes. Each daemon and Kvrocks have a cache of 24 MiB, which
 holds about 100,000 keys; `-- --cache-mib N` gives them another.
+
+--long takes hours. It gives one daemon of 1 GiB and one Kvrocks far more data than memory, as small values and as JSON that
+compresses well. It also times a restart, background work, repair and expiry. It needs three times the largest size free in TMPDIR.
 """
 
+from pathlib import Path
+
 from ..fills import Strings
+from ..large_stores import long_rows
 from ..loads import NEW_KEYS, VALUE, Load
-from ..rows import Options, Parser, Row, Rows, add_numbers, at_least, torc_beside
+from ..rows import Options, Parser, Row, Rows, add_number, add_numbers, at_least, torc_beside
 from ..servers import Kvrocks, Valkey
 
 
 def add_options(parser: Parser) -> None:
     add_numbers(parser, "--keys", "100000,1200000", "the goal is for the last")
+    parser.add_argument("--long", action="store_true", help="the long run, to which the next four options belong")
+    add_numbers(parser, "--megabytes", "2000,20000", "of keys and values")
+    add_number(parser, "--patience", 7200, "seconds to wait for repair, and for the space of expired values")
+    parser.add_argument("--tables", type=Path, metavar="DIR", help="keeps the data for the next run; on the file system of TMPDIR")
+    parser.add_argument("--alone", action="store_true", help="without Kvrocks, whose filling takes most of the time")
 
 
 def rows(options: Options) -> Rows:
+    return long_rows(options) if options.long else short_rows(options)
+
+
+def short_rows(options: Options) -> Rows:
     options.flags = [word for flag in options.flags for word in (flag.split("=") if flag.startswith("--cache-mib") else [flag])]
     if "--cache-mib" not in options.flags:
         options.flags += ["--cache-mib", "24"]
