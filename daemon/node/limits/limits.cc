@@ -93,6 +93,8 @@ Task<> Limits::run() {
   while (true) {
     const bool is_tick = runtime_.now.at >= next_tick_;
     if (is_tick) tick();
+    // Turns come as often as a cache changes, so the reads are reported before it has turned over.
+    reads_.send();
     evictor_.find_oldest();
     board_.judge(is_tick);
     if (is_able()) {
@@ -107,7 +109,6 @@ Task<> Limits::run() {
 void Limits::tick() {
   next_tick_ = runtime_.now.at + kTick;
   board_.recount(expiry_.past_ms(), is_able(), is_ready_);
-  reads_.send();
   evictor_.on_tick();
   const bool is_pass_due =
       next_pass_ != kNever && (runtime_.now.at >= next_pass_ || board_.needs_reading());
