@@ -96,7 +96,7 @@ class Daemon : public CommandSink {
     while (!done()) {
       if (answering) {
         for (auto& [id, reply] : std::exchange(answers_, {}))
-          server->on_reply(id, std::move(reply));
+          server->on_reply(id, std::move(reply), {});
       }
       server->flush();
       uv_run(&loop_, UV_RUN_ONCE);
