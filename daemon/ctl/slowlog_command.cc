@@ -62,8 +62,7 @@ std::optional<SlowEntry> parse_slow_entry(const std::string& member, const redis
 
 // Returns the newest `count` entries of this member of a status, the newest first.
 std::expected<std::vector<SlowEntry>, std::string> slow_log_of(const Client& client,
-                                                               const Json& member,
-                                                               uint32_t count) {
+                                                               const Json& member, uint32_t count) {
   const std::string name = text_field(member, "name");
   if (text_field(member, "liveness") != "alive") return std::unexpected("it is down");
   auto daemon = client.connect_to(address_of(member));
