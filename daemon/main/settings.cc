@@ -37,79 +37,97 @@ struct Option {
 
 // Every one is a flag, a variable, a key of the file, and a row of docs/SETTINGS.md.
 constexpr std::array kOptions = {
-    Option{"data-dir", Kind::kPath, "DIR", "the directory of the store"},
+    Option{"data-dir", Kind::kPath, "DIR", "the directory in which the daemon keeps its data"},
     Option{"bootstrap", Kind::kSwitch, "",
-           "found a new cluster if the directory is empty, unless a member of another calls this "
-           "address within 3 s"},
+           "create a new cluster if the data directory is empty, unless a member of an existing "
+           "cluster contacts this address within 3 s"},
     Option{"bootstrap-expect", Kind::kNumber, "NUMBER",
-           "with --join, the same on all machines: an empty daemon joins the cluster, or replaces "
-           "its dead namesake. If no cluster exists, NUMBER empty daemons create one"},
-    Option{"join", Kind::kList, "HOST:PORT,...", "peer addresses of members of the cluster"},
+           "use it with --join, and give all machines the same values. A daemon with an empty data "
+           "directory joins the cluster, or replaces the dead member that has its name. If no "
+           "cluster exists, NUMBER such daemons create one"},
+    Option{"join", Kind::kList, "HOST:PORT,...",
+           "the peer addresses of members through which the daemon joins the cluster"},
     Option{"replace", Kind::kSwitch, "", "take over the name of a dead member"},
     Option{"no-self-repair", Kind::kSwitch, "",
-           "stop, if the store is damaged or old, instead of getting a copy from the others"},
+           "stop if the daemon's data is damaged or is an old copy, instead of getting a new copy "
+           "from the other members"},
     Option{"name", Kind::kText, "NAME",
-           "the member's name, which decides what it owns [host name and peer port]"},
-    Option{"client", Kind::kText, "HOST:PORT", "where it listens for clients [127.0.0.1:7001]"},
-    Option{"peer", Kind::kText, "HOST:PORT", "where it listens for other daemons [127.0.0.1:7101]"},
+           "the member's name, which decides which partitions it stores [host name and peer port]"},
+    Option{"client", Kind::kText, "HOST:PORT",
+           "the address on which the daemon listens for clients [127.0.0.1:7001]"},
+    Option{"peer", Kind::kText, "HOST:PORT",
+           "the address on which the daemon listens for other daemons [127.0.0.1:7101]"},
     Option{"http", Kind::kText, "HOST:PORT",
-           "where it serves status and metrics; other machines get only /healthz and /readyz, "
-           "unless --insecure [127.0.0.1:7201]"},
+           "the address of the status page and the metrics. Without --insecure, other machines can "
+           "fetch only /healthz and /readyz [127.0.0.1:7201]"},
     Option{"http-hosts", Kind::kList, "NAME,...",
-           "more host names to which HTTP answers, such as that of a proxy"},
-    Option{"advertise-client", Kind::kText, "HOST:PORT", "where clients reach it [--client]"},
-    Option{"advertise-peer", Kind::kText, "HOST:PORT", "where other daemons reach it [--peer]"},
-    Option{
-        "redis-cluster", Kind::kText, "HOST:PORT",
-        "a second port at the address of --client, for clients of a Redis Cluster. They are told "
-        "of one node, HOST, which should resolve to all daemons"},
+           "additional host names that the HTTP port accepts, such as that of a proxy"},
+    Option{"advertise-client", Kind::kText, "HOST:PORT",
+           "the address at which clients reach the daemon [--client]"},
+    Option{"advertise-peer", Kind::kText, "HOST:PORT",
+           "the address at which other daemons reach the daemon [--peer]"},
+    Option{"redis-cluster", Kind::kText, "HOST:PORT",
+           "an extra port for Redis Cluster clients, at the address of --client. These clients see "
+           "a single node, HOST, which should resolve to all daemons"},
     Option{"cluster-port", Kind::kNumber, "PORT",
-           "a further port at the address of --client, at which clients of a Redis Cluster send "
-           "each key to a daemon that stores it; needs --policy grouped"},
+           "an extra port at the address of --client, which lets Redis Cluster clients send each "
+           "key straight to a daemon that stores it; needs --policy grouped"},
     Option{"sentinel-port", Kind::kNumber, "PORT",
-           "a further port at the address of --client, which answers only what a Redis Sentinel "
-           "does"},
-    Option{"sentinel-name", Kind::kText, "NAME",
-           "the master for which clients of a Redis Sentinel ask; the same on all machines [torc]"},
+           "an extra port at the address of --client, which answers only the commands of Redis "
+           "Sentinel"},
+    Option{
+        "sentinel-name", Kind::kText, "NAME",
+        "the master name that Redis Sentinel clients ask for; use the same on all machines [torc]"},
     Option{"cluster-key", Kind::kPath, "FILE",
            "the key that all daemons share; it encrypts and authenticates their traffic"},
     Option{"weight", Kind::kNumber, "NUMBER",
-           "share of the data, up to 1000000; 0 joins without data and without a vote [1]"},
-    Option{"tag", Kind::kPairs, "KEY=VALUE", "a tag that all members see; repeat it for more"},
-    Option{"rack", Kind::kText, "NAME", "its rack; the copies of a key avoid sharing one"},
+           "the member's relative share of the data, up to 1000000. With 0, it stores no data and "
+           "does not vote on changes to the cluster [1]"},
+    Option{"tag", Kind::kPairs, "KEY=VALUE",
+           "a label for this member, which all members can see; repeat the flag for more labels"},
+    Option{"rack", Kind::kText, "NAME",
+           "the member's rack or availability zone; torc avoids putting two copies of a key in the "
+           "same rack"},
     Option{"replication", Kind::kNumber, "NUMBER",
-           "copies of each key, 1..16, for a new cluster [3]"},
+           "the number of copies of each key in a new cluster, 1..16 [3]"},
     Option{"partitions", Kind::kNumber, "NUMBER",
-           "a power of two, 1..65536, for a new cluster [4096]"},
+           "the number of partitions in a new cluster; a power of two, 1..65536 [4096]"},
     Option{"policy", Kind::kText, "CHOICE",
            "placement policy, for a new cluster: balanced, grouped, rendezvous or token-ring "
            "[balanced]"},
     Option{"durability", Kind::kText, "CHOICE",
-           "sync (each write is on disk before its answer), or interval (once a second, so a power "
-           "cut loses acknowledged writes) [sync]"},
+           "with sync, each write is synced to disk before it is acknowledged. With interval, the "
+           "daemon syncs once a second, so a power cut loses acknowledged writes [sync]"},
     Option{"cleanup-grace", Kind::kNumber, "DURATION",
-           "how long data that has moved away is kept: like 5m, or in seconds [60]"},
+           "how long the daemon keeps data that has moved to other members, such as 5m or a number "
+           "of seconds [60]"},
     Option{"memory", Kind::kNumber, "SIZE",
-           "for the whole daemon: like 4GB, or in MiB; at least 1GiB. Without it, each part has a "
-           "limit of its own"},
+           "the memory limit of the whole daemon, such as 4GB or a number of MiB; at least 1GiB. "
+           "Without it, each cache and buffer has its own limit"},
     Option{"cache-mib", Kind::kNumber, "SIZE",
-           "the cache's part of the memory, in MiB [320, or a quarter of --memory]"},
+           "the size of the read cache in MiB. Four fifths of it hold keys and values, and the "
+           "rest holds blocks of the data files [320, or 24 % of --memory]"},
     Option{"client-threads", Kind::kNumber, "NUMBER",
-           "threads that serve clients beside the main one, 0..64; one for each 384 MiB of "
-           "--memory at most [0]"},
-    Option{"users", Kind::kPath, "FILE", "the users, who then must log in (see `torc user`)"},
+           "the number of threads that serve clients in addition to the main thread, 0..64. The "
+           "daemon starts at most one for each 384 MiB of --memory [0]"},
+    Option{"users", Kind::kPath, "FILE",
+           "the file of users; clients must then log in (see `torc user`)"},
     Option{"tls-cert", Kind::kPath, "FILE", "the daemon's certificate; clients must then use TLS"},
     Option{"tls-key", Kind::kPath, "FILE", "the private key of that certificate"},
     Option{"tls-ca", Kind::kPath, "FILE",
-           "the authorities that must have signed clients' certificates"},
+           "the certificate authorities; clients must then present a certificate that one of them "
+           "has signed"},
     Option{"slowlog-log-slower-than", Kind::kNumber, "DURATION",
-           "commands that take so long are kept for SLOWLOG: like 50ms, or in microseconds; 0 "
-           "keeps all, -1 none [10ms]"},
-    Option{"slowlog-max-len", Kind::kNumber, "NUMBER", "how many of them, 0..10000 [128]"},
+           "commands that take at least this long go into the slow log. Give a time such as 50ms, "
+           "or a number of microseconds; 0 logs every command, and -1 none [10ms]"},
+    Option{"slowlog-max-len", Kind::kNumber, "NUMBER",
+           "the number of entries that the slow log keeps, 0..10000 [128]"},
     Option{"log-level", Kind::kText, "CHOICE", "debug, info, warning or error [info]"},
-    Option{"log-format", Kind::kText, "CHOICE", "text, or json for one object on each line [text]"},
+    Option{"log-format", Kind::kText, "CHOICE",
+           "text, or json for one JSON object per line [text]"},
     Option{"insecure", Kind::kSwitch, "",
-           "allow listeners beyond loopback: the network is trusted"},
+           "trust the network: allow the daemon to serve addresses other than loopback without "
+           "users, TLS or a cluster key"},
     Option{"crash-at", Kind::kText, "", ""},      // daemon/shell/crash_point.h
     Option{"tiny-pages", Kind::kSwitch, "", ""},  // storage::TreeLimits::tiny()
 };
