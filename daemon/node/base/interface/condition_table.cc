@@ -13,77 +13,80 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
     {.condition = Condition::kKeysUnavailable,
      .id = "keys_unavailable",
      .severity = Severity::kCritical,
-     .rises =
-         "too many owners of some keys are down, in doubt, damaged, full, slow or without the time",
-     .impairs = "reads or writes at quorum",
+     .rises = "too many owners of some keys are down or in doubt, have a damaged, full or slow "
+              "disk, or cannot tell the cluster's time",
+     .impairs = "reads or writes of these keys at the default consistency level, `quorum`",
      .advice = "mend the members that it names; their own conditions in `torc status` say how"},
     {.condition = Condition::kMemberDown,
      .id = "member_down",
      .severity = Severity::kWarning,
      .rises = "a member is dead, stopped, or does not answer",
-     .impairs = "redundancy; deleted records are kept",
+     .impairs = "redundancy; the cleanup of deleted keys is delayed",
      .advice = "start the daemon; `torc status` names the command that replaces or removes a lost "
                "member of this cluster"},
     {.condition = Condition::kCopiesMissing,
      .id = "copies_missing",
      .severity = Severity::kWarning,
-     .rises = "a running member is in doubt, cannot read all its data, or is not reached by TCP",
+     .rises =
+         "a running member is in doubt, cannot read all its data, or cannot be reached over TCP",
      .impairs = "redundancy",
      .advice = "follow the condition of that member in `torc status`"},
     {.condition = Condition::kTooFewMembers,
      .id = "too_few_members",
      .severity = Severity::kWarning,
-     .rises = "fewer members hold data than the replication asks for",
+     .rises = "the cluster has fewer members with data than each key should have copies",
      .impairs = "redundancy",
      .advice = "add a member: a new daemon with the cluster key and `--join {peer}`"},
     {.condition = Condition::kDependsOnRack,
      .id = "depends_on_rack",
      .severity = Severity::kNotice,
-     .rises = "members name racks, and one rack holds half of the votes or of some key's copies",
-     .impairs = "nothing while that rack runs",
+     .rises = "racks are configured, and one rack has at least half of the voting members, or of "
+              "the copies of some key",
+     .impairs = "nothing, as long as that rack is up",
      .advice = "use three racks and three copies; `torc status` names the command"},
     {.condition = Condition::kAutopilotHeld,
      .id = "autopilot_held",
      .severity = Severity::kWarning,
-     .rises = "a step of the autopilot is due, and a guard holds it back",
+     .rises = "the autopilot is due to act, but one of its safety checks (guards) prevents that",
      .impairs = "redundancy",
      .advice = "`torc autopilot` names the guard, and what ends it"},
     {.condition = Condition::kMemberFlapping,
      .id = "member_flapping",
      .severity = Severity::kWarning,
-     .rises = "a member has restarted, or come back from a suspicion, three times without a run of "
-              "30 s in between",
+     .rises = "a member has restarted, or has briefly stopped answering probes, three times "
+              "without running steadily for 30 s in between",
      .impairs = "redundancy",
      .advice =
          "on {names}: `journalctl -u 'torcd*' -e`; look for stalls, swapping and lost packets"},
     {.condition = Condition::kMemberStalling,
      .id = "member_stalling",
      .severity = Severity::kWarning,
-     .rises = "a daemon was held up for 0.1 s five times, with less than 3 s in between",
-     .impairs = "its own clients; the others ask elsewhere first",
+     .rises = "a daemon has stalled for 0.1 s or more five times, less than 3 s apart",
+     .impairs = "the clients of that daemon; the other daemons ask other owners first",
      .advice = "on {member}: look for a limit on its processor time, swapping, or a busy host"},
     {.condition = Condition::kLinkBad,
      .id = "link_bad",
      .severity = Severity::kWarning,
-     .rises =
-         "for 10 s, probes by TCP were lost or took over a second; or gossip arrives only by TCP",
-     .impairs = "requests that need the link; a member without TCP counts as down",
+     .rises = "TCP probes between two members have been lost or have taken over a second for 10 s, "
+              "or gossip arrives only over TCP and not over UDP",
+     .impairs =
+         "requests that need the link; a member that cannot be reached over TCP counts as down",
      .advice = "open TCP and UDP on the peer port between {member} and {names}, both ways, and "
                "check the MTU and the load; `torc members` shows addresses and round trips"},
     {.condition = Condition::kAddressShared,
      .id = "address_shared",
      .severity = Severity::kWarning,
-     .rises = "two members have advertised one address for 5 s",
-     .impairs = "others reach only one of the two",
+     .rises = "two members have advertised the same address for 5 s",
+     .impairs = "connections to that address, which reach only one of the two",
      .advice = "`torc members` shows the addresses; correct `--advertise-peer` or "
                "`--advertise-client` of the one that does not listen there"},
     {.condition = Condition::kDiskFull,
      .id = "disk_full",
      .severity = Severity::kWarning,
-     .rises = "free space is below the reserve, fewer than 64 inodes are left, or the directory is "
-              "not writable",
-     .impairs = "new data on this member, and moves to it; reads go on, and so do pops and "
-                "deletions while a quarter of the reserve is free",
+     .rises = "free space is below the reserve, fewer than 64 inodes are left, or the data "
+              "directory is not writable",
+     .impairs = "writes that add data on this member, and moving data to it. Reads still work, and "
+                "so do pops and deletions while a quarter of the reserve is free",
      .advice = "on {member}: free space (`df -h`, `df -i`, `torc backup --list`), or make the "
                "directory writable; or let workers empty their queues, and delete or expire keys "
                "(`redis-cli --bigkeys` finds the largest); or add a member: a new daemon with the "
@@ -91,24 +94,25 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
     {.condition = Condition::kDiskSlow,
      .id = "disk_slow",
      .severity = Severity::kWarning,
-     .rises = "five writes took over half a second each, less than 10 s apart; it hangs if writes "
-              "wait 3 s or reads 15 s, or writes keep taking 1.5 s or all fail",
-     .impairs = "writes on this member; not ready while it hangs",
+     .rises = "five disk writes, less than 10 s apart, have each taken over half a second. The "
+              "disk counts as hung if a write waits for 3 s or a read for 15 s, if writes keep "
+              "taking 1.5 s, or if all writes fail",
+     .impairs = "writes on this member; the daemon is not ready while its disk is hung",
      .advice = "on {member}: `iostat -x 1` shows how busy the disk is; see whether the whole "
                "machine stalls"},
     {.condition = Condition::kDiskFailing,
      .id = "disk_failing",
      .severity = Severity::kWarning,
-     .rises = "the disk reports errors, refuses the file `PLACE`, or has lost the daemon's vote or "
-              "plans",
+     .rises = "the disk reports errors, the file `PLACE` cannot be written, or the daemon's stored "
+              "vote or stored plans (`torc plan`) are damaged",
      .impairs = "redundancy",
      .advice = "on {member}: `dmesg` shows errors of the disk; replace it if it is broken"},
     {.condition = Condition::kDiskInDoubt,
      .id = "disk_in_doubt",
      .severity = Severity::kWarning,
-     .rises = "5 s after a start, too few members have confirmed the disk, or a copy of the "
-              "directory runs",
-     .impairs = "this daemon serves nothing, and is not ready",
+     .rises = "the daemon is still in doubt 5 s after its start, or another daemon is running on a "
+              "copy of its data directory",
+     .impairs = "all reads and writes of this daemon, which is not ready",
      .advice = "wait: one of the two processes of {member} stops by itself; keep both directories"},
     {.condition = Condition::kDataDamaged,
      .id = "data_damaged",
@@ -120,41 +124,45 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
     {.condition = Condition::kAwaitingCopy,
      .id = "awaiting_copy",
      .severity = Severity::kWarning,
-     .rises = "a member has set its store aside, or catches up after an accepted loss",
+     .rises = "a member has set its store aside and waits for a new copy, or is catching up after "
+              "`torc accept-loss`",
      .impairs = "redundancy",
      .advice = "keep the other members running; `torc migration --watch` shows the copy"},
     {.condition = Condition::kLossAccepted,
      .id = "loss_accepted",
      .severity = Severity::kNotice,
-     .rises = "an operator has given up data, by accepting a loss or removing members by force",
-     .impairs = "nothing more",
+     .rises = "an operator has given up data with `torc accept-loss` or `torc remove --force`",
+     .impairs = "nothing beyond the data that was given up",
      .advice = "`torc check` tells whether the cluster is whole again"},
     {.condition = Condition::kChangeStuck,
      .id = "change_stuck",
      .severity = Severity::kWarning,
-     .rises = "an agreement has lacked a majority for 3 s, or a member runs again while its "
-              "replacement is down",
+     .rises = "a change of the topology has waited 3 s for a majority of the votes, or a member "
+              "that is being replaced runs again while its replacement is down",
      .impairs = "changes of the topology",
      .advice = "start the members that it waits for; `torc abort` ends a move"},
     {.condition = Condition::kTopologyForked,
      .id = "topology_forked",
      .severity = Severity::kCritical,
-     .rises = "two topologies have one epoch: one was decided on an old copy of a directory, or by "
-              "members that were removed by force",
+     .rises = "two different topologies have the same epoch. One of them was decided by a daemon "
+              "on an old copy of its data directory, or by members that had been removed by force",
      .impairs = "changes of the topology; the writes of one side will be lost",
      .advice = "`torc status --verbose` shows each member's epoch and digest: stop the daemons of "
                "one side, and let them join with empty directories"},
     {.condition = Condition::kWrongCluster,
      .id = "wrong_cluster",
      .severity = Severity::kWarning,
-     .rises = "daemons of another cluster call this one, or a founder's `--join` names one",
-     .impairs = "a daemon that is alone is not ready, and admits no other",
+     .rises = "daemons of another cluster contact this daemon, or this daemon has created a "
+              "cluster while its `--join` points to another one",
+     .impairs = "a daemon that is the only member of its cluster is not ready, and lets no other "
+                "daemon join",
      .advice = "`torc status` at each daemon shows which one is alone: stop it, and start it on "
                "its own directory"},
     {.condition = Condition::kNotAMember,
      .id = "not_a_member",
      .severity = Severity::kWarning,
-     .rises = "a daemon that has left, or was removed or replaced, cannot finish",
+     .rises = "a daemon has left the cluster, or was removed or replaced, but cannot finish its "
+              "handover and exit",
      .impairs = "this daemon is not ready, and its status is out of date",
      .advice = "ask `torc status` at a member; start the members that are down, and open their "
                "peer ports to {member}"},
@@ -167,14 +175,15 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
     {.condition = Condition::kUpgradeOpen,
      .id = "upgrade_open",
      .severity = Severity::kNotice,
-     .rises = "the cluster has been upgraded from the previous release, and that is not finalized",
+     .rises = "the cluster has been upgraded from the previous release, but the upgrade is not "
+              "finalized",
      .impairs = "features that need the new protocol version",
      .advice = "`torc upgrade` names the next step; `torc upgrade finalize` is the last one"},
     {.condition = Condition::kVersionUnfit,
      .id = "version_unfit",
      .severity = Severity::kWarning,
-     .rises = "a member cannot use an epoch, or computes another ring for it",
-     .impairs = "that member may stay in an old epoch",
+     .rises = "a member cannot use a new topology, or computes different partition owners for it",
+     .impairs = "that member may keep using an old topology",
      .advice = "`torc members` shows the versions; upgrade all members to one"},
     {.condition = Condition::kClockOff,
      .id = "clock_off",
@@ -185,32 +194,32 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
     {.condition = Condition::kTimeUnknown,
      .id = "time_unknown",
      .severity = Severity::kWarning,
-     .rises = "the daemon hears too few clocks that agree, or the expiry clock is ahead because "
-              "clocks were set back",
-     .impairs =
-         "lifetimes, transactions and scripts through this daemon; without any time, not ready",
+     .rises = "the daemon can reach too few members whose clocks agree, or the clock by which keys "
+              "expire is ahead because the machines' clocks were set back",
+     .impairs = "TTLs, transactions and scripts through this daemon; it is not ready if it cannot "
+                "tell the cluster's time at all",
      .advice = "start the other members, open UDP on the peer port of {member}, both ways, and "
                "compare the clocks with `timedatectl`"},
     {.condition = Condition::kRequestsTimeOut,
      .id = "requests_time_out",
      .severity = Severity::kWarning,
-     .rises =
-         "requests have timed out in five different seconds, while enough members counted as up",
-     .impairs = "requests through this daemon; not ready while none succeeds",
+     .rises = "requests have timed out in five different seconds, although enough members seemed "
+              "to be up",
+     .impairs = "requests through this daemon; it is not ready while none of them succeeds",
      .advice = "`torc top` shows which member is slow; if none is, lower the load"},
     {.condition = Condition::kClientsFull,
      .id = "clients_full",
      .severity = Severity::kWarning,
-     .rises = "as many clients are connected as the daemon takes",
-     .impairs = "new clients are refused, `torc` too; not ready",
+     .rises = "the daemon has reached its maximum number of client connections",
+     .impairs = "new connections are refused, even those of `torc`, and the daemon is not ready",
      .advice = "on {member}: `ss -tn` shows the clients; close idle ones, or let the process open "
                "more files"},
     {.condition = Condition::kCertificateInvalid,
      .id = "certificate_invalid",
      .severity = Severity::kWarning,
-     .rises =
-         "the TLS certificate, or one of its chain, expires soon, has expired or is not valid yet",
-     .impairs = "clients refuse the daemon while it is invalid",
+     .rises = "the TLS certificate, or another one in its chain, expires soon, has expired or is "
+              "not valid yet",
+     .impairs = "clients refuse to connect while the certificate is invalid",
      .advice =
          "on {member}: replace the files of `--tls-cert` and `--tls-key`; no restart is needed"},
     {.condition = Condition::kUsersDiffer,
@@ -218,22 +227,24 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .severity = Severity::kWarning,
      .rises = "a daemon runs without users in a cluster that has them, or the users of two daemons "
               "have differed for 5 min",
-     .impairs = "logins and rights depend on the daemon; one without users serves no clients, and "
-                "is not ready",
+     .impairs = "logins and rights differ from daemon to daemon; a daemon without users serves no "
+                "clients, and is not ready",
      .advice = "give all daemons the same `--users` file; one that was started without the flag "
                "needs a restart"},
     {.condition = Condition::kNextStartFails,
      .id = "next_start_fails",
      .severity = Severity::kWarning,
-     .rises = "the settings, users, key or certificate files would stop a start",
-     .impairs = "the next start",
+     .rises = "the daemon could not start again with its current settings, users file, key files "
+              "or certificates",
+     .impairs = "the daemon's next start",
      .advice = "on {member}: mend the file before a restart; `torcd --check`, with the daemon's "
                "flags, names every problem"},
     {.condition = Condition::kOther,
      .id = "other",
      .severity = Severity::kWarning,
-     .rises = "a member of another version raises an alarm that has no id here",
-     .impairs = "see its text",
+     .rises = "a member that runs another version of torc raises an alarm that this version does "
+              "not know",
+     .impairs = "see the text of the alarm",
      .advice = "see the manual of the version that {member} runs; `torc members` names it"},
 }};
 
