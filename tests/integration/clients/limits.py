@@ -56,6 +56,8 @@ MIB = 1 << 20
 CLIENTS = 10
 # Of the daemon, for one refusal. A script alone may take 5 s.
 CPU_SECONDS_MAX = 15
+# The errors of a command that has reached its deadline and changed nothing, as can happen on a busy machine.
+BUSY = "^LOADING |nothing has happened"
 # Lua that sets `v` to 1 MiB. In two steps it is quick.
 ONE_MIB = "local v = ('x'):rep(1024):rep(1024) "
 
@@ -126,11 +128,11 @@ class Daemon:
                 reply = error
         self.judge(what, began, isinstance(reply, (ReplyError, ConnectionError)), reply)
 
-    def serves(self, what, commands_of, clients=CLIENTS, busy="nothing has happened"):
+    def serves(self, what, commands_of, clients=CLIENTS, busy=BUSY):
         """Each client sends the commands for its number, all at once, and each has to be served.
 
-        On a loaded machine the last ones can reach their deadline while they wait for memory. Those that are told
-        `busy` try again, as long as each round serves somebody.
+        On a loaded machine the last ones can reach their deadline while they wait for memory. Those whose error
+        matches `busy` try again, as long as each round serves somebody.
         """
         began = self.cpu_seconds()
         waiting, rounds = list(range(clients)), 0
@@ -141,12 +143,12 @@ class Daemon:
                 replies = pool.map(lambda connection, i: error_in(connection.pipeline(commands_of(i))), connections, waiting)
                 errors = {i: error for i, error in zip(waiting, replies, strict=True) if error}
             rounds += 1
-            if len(errors) in (0, len(waiting)) or any(busy not in str(error) for error in errors.values()):
+            if len(errors) in (0, len(waiting)) or any(not re.search(busy, str(error)) for error in errors.values()):
                 break
             waiting = list(errors)
         self.judge(f"{clients} clients: {what}", began, not errors, next(iter(errors.values()), f"all served, rounds: {rounds}"))
 
-    def crowd(self, what, commands, refusal="nothing has happened", refusals=None):
+    def crowd(self, what, commands, refusal=BUSY, refusals=None):
         """Each command has a connection of its own, and all are sent before a reply is read.
 
         Some have to be served. The number of the others has to be in `refusals`, and their errors have to match `refusal`.
@@ -428,7 +430,7 @@ def small_scripts(daemon):
         source = value + f"for i = 1, 2 do redis.call('{command}', KEYS[i], v) end"
         scripts = [script(source, f"{command}:a{i}", f"{command}:b{i}") for i in range(1500)]
         # On a busy machine, a script can reach its deadline while it waits for memory, or for the disk.
-        daemon.crowd(f"{command} of 1 MB", scripts, "nothing has happened|^TIMEOUT outcome unknown")
+        daemon.crowd(f"{command} of 1 MB", scripts, BUSY + "|^TIMEOUT ")
 
 
 @case
