@@ -3,7 +3,8 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
-#include <chrono>
+#include <ctime>
+#include <limits>
 #include <nlohmann/json.hpp>
 
 #include "tests/daemon/node/data_env.h"
@@ -13,14 +14,14 @@ namespace {
 
 using nlohmann::json;
 
-// The least time of some attempts: others may use the processor meanwhile.
+// Returns the least CPU time of some attempts, to which other programs add nothing.
 template <typename Work>
-std::chrono::nanoseconds least_time(Work work) {
-  auto least = std::chrono::nanoseconds::max();
+std::clock_t least_time(Work work) {
+  auto least = std::numeric_limits<std::clock_t>::max();
   for (int i = 0; i < 5; ++i) {
-    const auto begin = std::chrono::steady_clock::now();
+    const std::clock_t begin = std::clock();
     work();
-    least = std::min<std::chrono::nanoseconds>(least, std::chrono::steady_clock::now() - begin);
+    least = std::min(least, std::clock() - begin);
   }
   return least;
 }
