@@ -522,7 +522,7 @@ void EventLoop::tell_disk_space(MetricsSnapshot& snapshot) {
       storage::check_room_to_open(config_.data_dir).ok()) {
     drain("the disk has room again; the store is closed and opened anew");
   }
-  space.take_backlog(snapshot.storage.engine.pending_bytes);
+  space.take_backlog(snapshot.storage.engine.compaction_room);
   if (running_) node_->on_disk_space(space, now());
   lost_store_.expire_old(free, total, now().at);
   // As a member again it can get all its data from the others.

@@ -54,6 +54,7 @@ struct EngineFigures {
   uint64_t flushes = 0;
   uint64_t damaged_logs = 0;     // 1 if it was opened without writes that were synced
   uint64_t pending_bytes = 0;    // that compactions are yet to rewrite
+  uint64_t compaction_room = 0;  // bytes of disk that these need at once, beyond the usual
   uint64_t stalls = 0;           // times that it began to slow down or stop writes
   bool is_stalled = false;       // it does now
   bool needs_reopening = false;  // its disk was full, and it takes no writes until then

@@ -19,7 +19,7 @@ class BackgroundJobs : public rocksdb::EventListener {
   void OnStallConditionsChanged(const rocksdb::WriteStallInfo& stall) override;
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override;
 
-  // Without the bytes that are pending.
+  // The result lacks the bytes that are pending, and the room for them.
   EngineFigures figures() const;
   // Takes no lock.
   uint64_t flushes() const { return flushes_; }

@@ -18,6 +18,7 @@
 #include "storage/recovery/torn_log.h"
 #include "storage/rocks/background_jobs.h"
 #include "storage/rocks/checkpoints.h"
+#include "storage/rocks/compaction_room.h"
 #include "storage/rocks/compression_ratio.h"
 #include "storage/rocks/data_dir.h"
 #include "storage/rocks/hash_memtable.h"
@@ -392,6 +393,7 @@ EngineFigures RocksEngine::figures() {
   EngineFigures figures = impl_->jobs->figures();
   impl_->db->GetIntProperty(rocksdb::DB::Properties::kEstimatePendingCompactionBytes,
                             &figures.pending_bytes);
+  figures.compaction_room = compaction_room(*impl_->db);
   figures.damaged_logs = impl_->examination.verdict == Verdict::kBehind ? 1 : 0;
   if (impl_->torn.is_final()) {
     // A damaged store may not open again, and can still be read.

@@ -34,7 +34,7 @@ struct DiskSpace {
   static constexpr uint64_t alarm_end(uint64_t limit) { return limit + limit / 4; }
   // Counts records of so many bytes as stored: the shell looks only once a second.
   void take(uint64_t bytes) { free -= std::min(free, kTimesWritten * bytes); }
-  // Counts the room for compactions that have so many bytes yet to rewrite.
+  // Counts the room that compactions need because they are behind.
   void take_backlog(uint64_t bytes) {
     free -= std::min({free, bytes, kBacklogReserves * reserve()});
   }
