@@ -10,7 +10,7 @@
 
 #include "daemon/node/base/interface/request.h"
 #include "daemon/resp/client_names.h"
-#include "daemon/resp/session.h"
+#include "daemon/resp/session_env.h"
 #include "daemon/resp/transaction.h"
 #include "daemon/resp/user.h"
 #include "daemon/resp/wire.h"

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "daemon/resp/session.h"
+#include "daemon/resp/session_env.h"
 #include "daemon/resp/wire.h"
 
 namespace torc::resp {

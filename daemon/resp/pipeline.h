@@ -21,7 +21,7 @@
 #include "daemon/resp/message_queue.h"
 #include "daemon/resp/rendering.h"
 #include "daemon/resp/request_traits.h"
-#include "daemon/resp/session.h"
+#include "daemon/resp/session_env.h"
 #include "daemon/resp/wire.h"
 
 namespace torc::resp {
@@ -101,6 +101,7 @@ class Pipeline {
   uint32_t written() const { return written_; }
 
   std::string& output() { return output_; }
+  const std::string& output() const { return output_; }
   const MessageQueue& messages() const { return messages_; }
   std::string take_message_slice();
   bool empty() const { return count_ == 0; }
