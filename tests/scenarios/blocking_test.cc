@@ -108,7 +108,7 @@ TEST_CASE("blocking: a try that is held up pops nothing for a client that has go
   for (const Words& keys : {Words{"q"}, Words{"other", "q"}}) {
     BlockingStory story;
     story.push("job");
-    story.hold_all(WriteStory::kX, {WriteStory::kA, WriteStory::kB, WriteStory::kC});
+    story.delay_all(WriteStory::kX, {WriteStory::kA, WriteStory::kB, WriteStory::kC});
     const auto answer = story.block(WriteStory::kX, {"BLPOP", keys.front(), "q", "0"}, keys);
     story.call(WriteStory::kX,
                node::UnblockRequest{node::UnblockRequest::Verb::kTimeout, story.connection});
@@ -156,7 +156,7 @@ TEST_CASE("blocking: a daemon that is cut off refuses its waiters, and says that
 
 TEST_CASE("blocking: a reader of new entries that cannot tell which are new gets an error") {
   BlockingStory story;
-  story.hold_key(WriteStory::kX, "s", true);
+  story.delay_key(WriteStory::kX, "s");
   const auto answer =
       story.block(WriteStory::kX, {"XREAD", "BLOCK", "0", "STREAMS", "s", "$"}, {"s"});
   CHECK(refused(story.await(answer)));

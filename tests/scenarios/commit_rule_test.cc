@@ -71,7 +71,7 @@ TEST_CASE("commit: busy keys are written once for each turn, and nothing is left
     });
   };
   for (const size_t i : {kX, kY, kZ}) {
-    story.hold_if(i, [&](size_t, const Entry& entry) {
+    story.delay_if(i, [&](size_t, const Entry& entry) {
       intended += entry.key == "a" && entry.head.verb == Verb::kIntend ? 1 : 0;
       rewritten += entry.key == "a" && entry.head.verb == Verb::kRewrite ? 1 : 0;
       return false;
@@ -151,8 +151,8 @@ TEST_CASE("commit rules: or one that a weak write hides") {
 
 // Only A has the intent on "b", and Y finds it there.
 WriteStory::Answer stall_at_minority(WriteStory& story, node::Request request) {
-  story.hold_if(kY,
-                [](size_t owner, const Entry& entry) { return owner == kC && entry.key == "b"; });
+  story.delay_if(kY,
+                 [](size_t owner, const Entry& entry) { return owner == kC && entry.key == "b"; });
   return stall(story, std::move(request), [](size_t owner, const Entry& entry) {
     return owner != kA && entry.head.verb == Verb::kIntend && entry.key == "b";
   });

@@ -103,7 +103,7 @@ TEST_CASE("failed writes: nor does it undo a later causal write") {
   WriteStory story;
   story.leave_with(kA, kX, incr_request("k"));
   REQUIRE(run_behind_a(story, CausalStory::putv("k", "v", "")) == "OK");
-  story.hold_all(kZ, {kC});
+  story.delay_all(kZ, {kC});
   CHECK(causal_values(story, kZ) == Values{"v"});
   CHECK(is_wrong_type(story.call(kZ, incr_request("k"))));
 }
@@ -121,9 +121,9 @@ TEST_CASE("failed writes: a causal value that one owner has undoes no later SET"
 TEST_CASE("failed writes: a causal value that has refused a SET stays") {
   WriteStory story;
   story.leave_with(kA, kX, CausalStory::putv("k", "causal", ""));
-  story.hold_all(kY, {kC});
+  story.delay_all(kY, {kC});
   REQUIRE(is_wrong_type(story.put(kY, "k", "plain")));
-  story.hold_all(kZ, {kA});
+  story.delay_all(kZ, {kA});
   CHECK(causal_values(story, kZ) == Values{"causal"});
 }
 
@@ -135,9 +135,9 @@ TEST_CASE("failed writes: a causal deletion that finds another at one owner make
   const auto deletion =
       CausalStory::putv("k", std::nullopt, std::get<node::CausalReply>(*read).context);
   story.leave_with(kA, kX, deletion);
-  story.hold_all(kY, {kC});
+  story.delay_all(kY, {kC});
   CHECK_FALSE(std::get<node::PutReply>(*story.call(kY, deletion)).existed);
-  story.hold_all(kZ, {kA});
+  story.delay_all(kZ, {kA});
   CHECK(causal_values(story, kZ).empty());
 }
 

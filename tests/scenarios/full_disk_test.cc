@@ -146,7 +146,7 @@ TEST_CASE("full disks: a write waits for a late owner on whose room it depends")
     story.node(kC).tell_disk_space({kEmptyDisk.reserve() / 2, kEmptyDisk.total});
     expected = "nothing has happened";
   }
-  story.hold_all(kX, {kC});
+  story.delay_all(kX, {kC});
   CHECK(answer_to(story, delete_request("k")) == "OK");  // the other owners take a deletion
   const uint64_t stored = story.node(kA).metrics().replica_merges;
   const auto push = story.begin(kX, call_request({"RPUSH", "jobs", "b"}));

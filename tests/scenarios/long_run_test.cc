@@ -243,7 +243,7 @@ TEST_CASE("long runs: one that has paused ends with its batch, or its daemon") {
   const auto answer = story.begin(kX, on_list(kTurns + "return redis.call('LPOP', 'c', 100)"));
   story.run_for(milliseconds(700));
   SUBCASE("no owner sends its pages") {
-    story.hold_all(kX, {WriteStory::kA, WriteStory::kB, WriteStory::kC});
+    story.delay_all(kX, {WriteStory::kA, WriteStory::kB, WriteStory::kC});
     CHECK(story.await(answer) == "UNAVAILABLE");
   }
   SUBCASE("it crashes") {

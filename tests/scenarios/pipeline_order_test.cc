@@ -25,7 +25,7 @@ class OrderStory : public WriteStory {
 
   // Only these owners get the store of "job", until the pipeline is finished.
   void begin_pipeline(const Members& reached = {}) {
-    hold_if(kX, [reached](size_t owner, const Entry& entry) {
+    delay_if(kX, [reached](size_t owner, const Entry& entry) {
       const bool is_store = carries_record(entry.head.verb);
       return entry.key == "job" &&
              (is_store ? !std::ranges::contains(reached, owner) : owner == kC);
@@ -40,7 +40,7 @@ class OrderStory : public WriteStory {
   }
   // Y reads "ready" and then "job", and cannot reach this owner.
   std::string look_without(size_t owner) {
-    hold_all(kY, {owner});
+    delay_all(kY, {owner});
     const std::string ready = await(send(kY, {{.key = "ready"}}));
     return ready + ", " + await(send(kY, {{.key = "job"}}));
   }

@@ -18,7 +18,7 @@ const std::string kJob = "job";
 TEST_CASE("pipeline rules: a key that is stored before all are held would show too early") {
   check_needed(
       Rule::kHoldAll, {"(nothing), (nothing), OK", "1, (nothing), OK"}, [](WriteStory& story) {
-        story.hold_key(kX, kJob, true);
+        story.delay_key(kX, kJob);
         const auto sent = story.begin_all(kX, {put_request(kJob, "1"), put_request("ready", "1")});
         story.run_for(milliseconds(50));
         return std::vector{story.read(kY, "ready"), story.read(kY, kJob),
@@ -28,7 +28,7 @@ TEST_CASE("pipeline rules: a key that is stored before all are held would show t
 
 TEST_CASE("pipeline rules: a large store would outlast the doubt about a restarted holder") {
   const auto tell = [](WriteStory& story) {
-    story.hold_if(kX, [](size_t owner, const Entry& entry) {
+    story.delay_if(kX, [](size_t owner, const Entry& entry) {
       return owner == WriteStory::kC && entry.key == kJob && !carries_record(entry.head.verb);
     });
     story.network().config().stream_bytes_per_ms = 400;
@@ -38,7 +38,7 @@ TEST_CASE("pipeline rules: a large store would outlast the doubt about a restart
     story.crash(WriteStory::kB);
     story.start(WriteStory::kB);
     story.run_for(Cluster::kRequestTimeout + milliseconds(1000));
-    story.hold_all(kY, {WriteStory::kA});
+    story.delay_all(kY, {WriteStory::kA});
     std::vector seen{story.read(kY, "ready"), story.read(kY, kJob)};
     story.run_for(4 * Cluster::kRequestTimeout);
     seen.push_back(*sent[0]);
@@ -55,7 +55,7 @@ TEST_CASE("pipeline rules: a store that is late would follow a read that has mis
     rule = Rule::kRetryUnderHold;
   }
   check_needed(rule, {"1, (nothing), TIMEOUT", "1, (nothing), OK"}, [](WriteStory& story) {
-    story.hold_key(kX, kJob, false);
+    story.delay_stores_of(kX, kJob);
     const auto sent = story.begin_all(kX, {put_request(kJob, "1"), put_request("ready", "1")});
     story.run_for(milliseconds(50));
     return std::vector{story.read(kY, "ready"), story.read(kY, kJob), story.finish(kX, sent[0])};
@@ -64,7 +64,7 @@ TEST_CASE("pipeline rules: a store that is late would follow a read that has mis
 
 TEST_CASE("pipeline rules: a read waits for a store that is on its way") {
   WriteStory story;
-  story.hold_key(kX, kJob, false);
+  story.delay_stores_of(kX, kJob);
   const auto sent = story.begin_all(kX, {put_request(kJob, "1"), put_request("ready", "1")});
   story.run_for(milliseconds(50));
   CHECK(story.read(kY, "ready") == "1");
@@ -77,7 +77,7 @@ TEST_CASE("pipeline rules: a read waits for a store that is on its way") {
 TEST_CASE("pipeline rules: SET NX would fail for a key that was gone before the SET ahead of it") {
   const auto tell = [](WriteStory& story, const std::string& job, const std::string& lock) {
     story.prepare(lock, "taken");
-    story.hold_key(kX, job, true);
+    story.delay_key(kX, job);
     const auto sent = story.begin_all(kX, {put_request(job, "1"), setnx_request(lock, "mine")});
     story.run_for(milliseconds(20));
     story.node(kX).pause();
@@ -117,11 +117,31 @@ TEST_CASE("pipeline rules: slow syncs beside a rival cost no TIMEOUT") {
   }
 }
 
+TEST_CASE("pipeline rules: it is cut before a key that is 250 ms later than the fastest one") {
+  // After a stall, the batch's first timer fires before any key has been answered.
+  for (const int stall_ms : {0, 40}) {
+    CAPTURE(stall_ms);
+    WriteStory story;
+    const auto owners = {WriteStory::kA, WriteStory::kB, WriteStory::kC};
+    story.delay_key(kX, "late");
+    for (const size_t owner : owners) story.node(owner).pause();
+    const auto sent = story.begin_all(kX, {put_request(kJob, "1"), put_request("late", "1")});
+    story.run_for(milliseconds(stall_ms));
+    for (const size_t owner : owners) story.node(owner).resume();
+    story.run_for(milliseconds(240));
+    CHECK(sent[0]->empty());
+    CHECK(sent[1]->empty());
+    story.run_for(milliseconds(30));
+    CHECK(*sent[1] == "(returned)");
+    CHECK(story.await(sent[0]) == "OK");
+  }
+}
+
 TEST_CASE("pipeline rules: a later read would show an earlier state") {
   check_needed(Rule::kSteadyReads, {"new, (returned)", "new, old"}, [](WriteStory& story) {
     for (const std::string& key : {kJob, std::string("other")}) story.prepare(key, "old");
     story.read(kX, "other");  // it has heard how many writes the owners have had
-    story.hold_key(kX, kJob, true);
+    story.delay_key(kX, kJob);
     const auto sent = story.begin_all(kX, {get_request(kJob), get_request("other")});
     story.run_for(milliseconds(20));
     story.prepare("other", "new");

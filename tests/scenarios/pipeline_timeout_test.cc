@@ -20,7 +20,7 @@ constexpr size_t kX = WriteStory::kX, kY = WriteStory::kY, kZ = WriteStory::kZ;
 TEST_CASE("pipeline timeouts: a later SET does not overtake the store of a hold") {
   WriteStory story;
   // The pipeline holds A and B. Its store reaches only A, where the other SET can now ask.
-  story.hold_if(kX, [](size_t owner, const Entry& entry) {
+  story.delay_if(kX, [](size_t owner, const Entry& entry) {
     return entry.key == "k" && (owner == kC || (owner == kB && carries_record(entry.head.verb)));
   });
   const auto sent = story.begin_all(kX, {put_request("k", "first"), put_request("other", "1")});
@@ -99,7 +99,7 @@ TEST_CASE("pipeline timeouts: none comes when keys expire between their hold and
   story.prepare("k", "1", 2000);
   story.prepare("short", "1", 2000);
   story.run_for(milliseconds(1700));
-  story.hold_key(kX, "k", false);
+  story.delay_stores_of(kX, "k");
   const auto sent = story.begin_all(kX, {incr_request("k"), put_request("other", "1")});
   story.run_for(milliseconds(600));
   // This read raises the floors of the owners above the end of both keys.

@@ -70,7 +70,7 @@ TEST_CASE("unreachable keys: all commands of a pipeline get their errors within 
       story.isolate(WriteStory::kB);
       story.run_for(seconds(20));
     } else {
-      story.hold_all(WriteStory::kX, {WriteStory::kA, WriteStory::kB});
+      story.delay_all(WriteStory::kX, {WriteStory::kA, WriteStory::kB});
     }
     // The first is served, so the others cannot be turned away together.
     SimSession::Client client{
@@ -96,7 +96,7 @@ TEST_CASE("unreachable keys: all commands of a pipeline get their errors within 
 TEST_CASE("unreachable keys: a deadline that was handed on does not outlast the fault") {
   WriteStory story;
   node::Request put = put_request("k", "v");
-  story.hold_all(WriteStory::kX, {WriteStory::kA, WriteStory::kB});
+  story.delay_all(WriteStory::kX, {WriteStory::kA, WriteStory::kB});
   node::chain_of(put)->deadline =
       std::get<node::ErrorReply>(*story.call(WriteStory::kX, put)).deadline;
   story.let_pass(WriteStory::kX);
@@ -107,7 +107,7 @@ TEST_CASE("unreachable keys: a deadline that was handed on does not outlast the 
 
 TEST_CASE("slow keys: those of a pipeline that are all slow go through together") {
   WriteStory story;
-  story.hold_all(WriteStory::kX, {WriteStory::kA, WriteStory::kB, WriteStory::kC});
+  story.delay_all(WriteStory::kX, {WriteStory::kA, WriteStory::kB, WriteStory::kC});
   const auto sent = story.begin_all(WriteStory::kX, {put_request("a", "1"), put_request("b", "1")});
   story.run_for(milliseconds(600));
   CHECK(story.finish(WriteStory::kX, sent[0]) == "OK");

@@ -49,7 +49,7 @@ TEST_CASE("purge rules: a deletion on its way to the disk would be purged before
     story.run_for(milliseconds(50));
 
     std::set<size_t> syncing;
-    story.hold_if(kX, [&](size_t owner, const Entry& entry) {
+    story.delay_if(kX, [&](size_t owner, const Entry& entry) {
       if (owner == kA || syncing.contains(owner)) return true;
       if (!carries_record(entry.head.verb)) return false;
       syncing.insert(owner);
@@ -70,7 +70,7 @@ TEST_CASE("purge rules: a deletion on its way to the disk would be purged before
 TEST_CASE("purge rules: a late repair would bring back a value whose deletion was purged") {
   const auto tell = [](WriteStory& story) {
     REQUIRE(story.run_without({kC}, kY, put_request("k", "v")) == "OK");
-    story.hold_stores(kX, {kC});
+    story.delay_stores(kX, {kC});
     const std::string seen = story.run(kX, node::RecordRequest{"k", {node::Level::kAll}});
     const std::string deleted = story.run(kZ, delete_request("k"));
     purge(story, "k");

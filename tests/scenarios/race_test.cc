@@ -216,12 +216,12 @@ TEST_CASE("races: a read that writes the end of a value does not undo a write at
 TEST_CASE("races: a command that runs out of time does not take later ones with it") {
   constexpr size_t kX = WriteStory::kX;
   WriteStory story;
-  story.hold_all(kX, {WriteStory::kA, WriteStory::kB, WriteStory::kC});
+  story.delay_all(kX, {WriteStory::kA, WriteStory::kB, WriteStory::kC});
   const auto first = story.begin(kX, incr_request("k"));
   story.run_for(milliseconds(4500));
   const auto second = story.begin(kX, incr_request("k"));
   story.let_pass(kX);
-  story.hold_stores(kX, {WriteStory::kA, WriteStory::kB, WriteStory::kC});
+  story.delay_stores(kX, {WriteStory::kA, WriteStory::kB, WriteStory::kC});
   CHECK(story.await(first).starts_with("TIMEOUT"));
   CHECK(story.finish(kX, second) == "2");
 }
@@ -231,11 +231,11 @@ TEST_CASE("races: a read that goes on behind later writes keeps its deadline") {
   WriteStory story;
   story.leave_with(WriteStory::kA, WriteStory::kY, incr_request("k"));
   story.crash(WriteStory::kC);
-  story.hold_all(kX, {WriteStory::kA, WriteStory::kB});
+  story.delay_all(kX, {WriteStory::kA, WriteStory::kB});
   const auto read = story.begin(kX, node::RecordRequest{"k", {}});
   story.run_for(Cluster::kRequestTimeout - milliseconds(100));
   story.let_pass(kX);
-  story.hold_stores(kX, {WriteStory::kA, WriteStory::kB});
+  story.delay_stores(kX, {WriteStory::kA, WriteStory::kB});
   story.begin(kX, incr_request("k"));
   story.run_for(milliseconds(90));
   CHECK(read->empty());

@@ -36,7 +36,7 @@ node::Request push_large() {
 // The pages are stored, and the coordinator dies while its root is held on the way to the owners.
 void spill_without_root(WriteStory& story) {
   const auto has_root = std::make_shared<bool>(false);
-  story.hold_if(kX, [has_root](size_t, const Entry& entry) {
+  story.delay_if(kX, [has_root](size_t, const Entry& entry) {
     const bool is_root = entry.key == "list" && carries_record(entry.head.verb);
     *has_root |= is_root;
     return is_root;

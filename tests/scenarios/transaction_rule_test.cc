@@ -142,7 +142,7 @@ TEST_CASE("pages: a write whose root grows beyond a small record stores each pag
   WriteStory story;
   std::set<std::pair<std::string, node::RoundId>> rounds;
   std::set<std::string> pages;
-  story.hold_if(kX, [&](size_t, const Entry& entry) {
+  story.delay_if(kX, [&](size_t, const Entry& entry) {
     if (!storage::is_page_key(entry.key) || !carries_record(entry.head.verb)) return false;
     const std::string page = std::string(entry.key) + std::string(entry.record);
     pages.insert(page);
@@ -162,7 +162,7 @@ TEST_CASE("page rules: a root that came late would find its pages swept") {
   check_needed(
       Rule::kFenceGeneration, {"nil", "UNAVAILABLE"},
       [](WriteStory& story) {
-        story.hold_if(kX, [](size_t, const Entry& entry) {
+        story.delay_if(kX, [](size_t, const Entry& entry) {
           return entry.key == "list" && carries_record(entry.head.verb);
         });
         story.begin(kX, push_many("x"));

@@ -13,12 +13,12 @@ inline node::Request set_both(const std::string& value) {
   return calls_on({"a", "b"}, {{"MSET", "a", value, "b", value}});
 }
 
-// Both keys are "old". X begins the request, and these entries are held; so its leases run out.
+// Both keys are "old". X begins the request, and these entries are delayed; so its leases run out.
 inline WriteStory::Answer stall(WriteStory& story, node::Request request,
-                                const WriteStory::Filter& is_held) {
+                                const WriteStory::Filter& is_delayed) {
   for (const char* const key : {"a", "b"}) story.prepare(key, "old");
-  story.hold_if(WriteStory::kX, [is_held](size_t owner, const Entry& entry) {
-    return entry.head.verb == node::Verb::kRenew || is_held(owner, entry);
+  story.delay_if(WriteStory::kX, [is_delayed](size_t owner, const Entry& entry) {
+    return entry.head.verb == node::Verb::kRenew || is_delayed(owner, entry);
   });
   const auto answer = story.begin(WriteStory::kX, std::move(request));
   story.run_for(std::chrono::milliseconds(100));
@@ -26,9 +26,9 @@ inline WriteStory::Answer stall(WriteStory& story, node::Request request,
 }
 
 inline WriteStory::Answer stall(WriteStory& story, node::Request request,
-                                const std::function<bool(const Entry&)>& is_held) {
+                                const std::function<bool(const Entry&)>& is_delayed) {
   return stall(story, std::move(request),
-               [is_held](size_t, const Entry& entry) { return is_held(entry); });
+               [is_delayed](size_t, const Entry& entry) { return is_delayed(entry); });
 }
 
 }  // namespace torc::sim

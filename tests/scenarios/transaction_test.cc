@@ -282,7 +282,7 @@ TEST_CASE("transactions: those of a pipeline run in order, in the time of one") 
 
 TEST_CASE("transactions: one that comes while another waits for their key joins it") {
   WriteStory story;
-  story.hold_key(WriteStory::kX, "a", true);
+  story.delay_key(WriteStory::kX, "a");
   const auto first = story.begin(WriteStory::kX, calls_on({"a", "b"}, {{"INCR", "a"}}));
   story.run_for(milliseconds(10));
   const auto second =
@@ -298,7 +298,7 @@ TEST_CASE("transactions: one that joins a later one keeps its deadline") {
                   [](size_t, const Entry& entry) { return storage::is_decision_key(entry.key); });
   const Instant began = story.now();
   // Its look meets the intents while the other waits for the keys. Nothing is ever stored.
-  story.hold_if(WriteStory::kX, [&](size_t, const Entry& entry) {
+  story.delay_if(WriteStory::kX, [&](size_t, const Entry& entry) {
     if (entry.head.verb == node::Verb::kRead) return story.now() < began + seconds(2);
     return entry.head.verb == node::Verb::kIntend || story.now() < began + seconds(3);
   });
@@ -324,7 +324,7 @@ TEST_CASE("transactions: those behind one that needs room for its reply are retu
 
 TEST_CASE("transactions: the first of a pipeline does not get the error of a later one's key") {
   WriteStory story;
-  story.hold_key(WriteStory::kX, "silent", true);
+  story.delay_key(WriteStory::kX, "silent");
   const auto answers = story.begin_all(
       WriteStory::kX,
       {calls_on({"a", "b"}, {{"INCR", "a"}}), calls_on({"a", "silent"}, {{"INCR", "a"}})});

@@ -173,7 +173,7 @@ TEST_CASE("write rules: an INCR would count on from a value whose deletion was p
     story.run_for(seconds(1));
     story.run_without({kC}, kX, delete_request("k"));
     story.run_for(seconds(60));  // it is old enough
-    story.hold_all(kY, {kA, kB});
+    story.delay_all(kY, {kA, kB});
     const auto late = story.begin(kY, incr_request("k"));
     story.run_for(milliseconds(300));
     const uint32_t partition = story.newest_view()->partition_of("k");
@@ -237,7 +237,7 @@ TEST_CASE("write rules: a SET would take a weak write with the HLC of its ballot
     };
     const auto [weak, strong] = id_of(kX) < id_of(kY) ? std::pair(kX, kY) : std::pair(kY, kX);
     align_clocks(story, weak, strong);
-    for (const size_t i : {weak, strong}) story.hold_stores(i, {kA, kB, kC});
+    for (const size_t i : {weak, strong}) story.delay_stores(i, {kA, kB, kC});
     auto put = std::get<node::PutRequest>(put_request("k", "weak"));
     put.level = {node::Level::kOne};
     const auto weak_answer = story.begin(weak, std::move(put));

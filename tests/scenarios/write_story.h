@@ -1,5 +1,5 @@
 // WriteStory: three owners of all keys, and three members without data that coordinate. So each
-// step of a write crosses the network, where the story can hold it. No copies are compared unless
+// step of a write crosses the network, where the story can delay it. No copies are compared unless
 // it asks for that. For the scenarios.
 #pragma once
 
@@ -60,22 +60,22 @@ class WriteStory : public Story {
   }
 
   // From now on these owners hear nothing from the coordinator about keys.
-  void hold_all(size_t from, Members owners) { holds_[from] = {std::move(owners), true}; }
+  void delay_all(size_t from, Members owners) { delays_[from] = {std::move(owners), true}; }
   // They hear its reads and asks, but not its stores.
-  void hold_stores(size_t from, Members owners) { holds_[from] = {std::move(owners), false}; }
-  // No owner hears its stores of this key, or anything about it.
-  void hold_key(size_t from, std::string key, bool holds_all) {
-    holds_[from] = {{kA, kB, kC}, holds_all, [key = std::move(key)](size_t, const Entry& entry) {
-                      return entry.key == key;
-                    }};
+  void delay_stores(size_t from, Members owners) { delays_[from] = {std::move(owners), false}; }
+  // No owner hears anything from the coordinator about this key.
+  void delay_key(size_t from, std::string key) { delay_if(from, is_about(std::move(key))); }
+  // The owners hear its reads and asks of this key, but not its stores.
+  void delay_stores_of(size_t from, std::string key) {
+    delays_[from] = {{kA, kB, kC}, false, is_about(std::move(key))};
   }
-  void hold_if(size_t from, Filter filter) {
-    holds_[from] = {{kA, kB, kC}, true, std::move(filter)};
+  void delay_if(size_t from, Filter filter) {
+    delays_[from] = {{kA, kB, kC}, true, std::move(filter)};
   }
-  // Ends its hold; what was held arrives.
+  // Ends the coordinator's delay, so all that was kept back arrives.
   void let_pass(size_t from) {
-    Hold hold = std::move(holds_.extract(from).mapped());
-    for (auto& [owner, message] : hold.kept) node(owner).hand_over(std::move(message));
+    Delay delay = std::move(delays_.extract(from).mapped());
+    for (auto& [owner, message] : delay.kept) node(owner).hand_over(std::move(message));
   }
 
   Answer begin(size_t i, node::Request request) {
@@ -96,11 +96,11 @@ class WriteStory : public Story {
     }
     return answers;
   }
-  // The write has asked and run. Its store is held on the way to `missed`; the others have it.
+  // The write has asked and run. Its store is delayed on the way to `missed`; the others have it.
   Answer begin_and_stall(size_t i, node::Request request, const Members& missed = {kA, kB, kC}) {
-    hold_stores(i, missed);
+    delay_stores(i, missed);
     Answer answer = begin(i, std::move(request));
-    REQUIRE(run_until([&] { return holds_[i].kept.size() >= missed.size(); }, kMoment));
+    REQUIRE(run_until([&] { return delays_[i].kept.size() >= missed.size(); }, kMoment));
     if (missed.size() < 3) run_for(kMoment);
     return answer;
   }
@@ -110,15 +110,15 @@ class WriteStory : public Story {
     std::erase(others, owner);
     begin_and_stall(i, std::move(request), others);
     crash(i);
-    holds_.erase(i);
+    delays_.erase(i);
   }
   // The coordinator gets as far as it can without these entries, which are lost, and starts anew.
   void cut_short(size_t i, node::Request request, Filter lost) {
-    hold_if(i, std::move(lost));
+    delay_if(i, std::move(lost));
     begin(i, std::move(request));
     run_for(8 * kMoment);
     crash(i);
-    holds_.erase(i);
+    delays_.erase(i);
     start(i);
     run_for(std::chrono::seconds(10));
   }
@@ -135,7 +135,7 @@ class WriteStory : public Story {
   std::string run(size_t i, node::Request request) { return heard_of(call(i, std::move(request))); }
   // The coordinator does not reach these owners, now or later.
   std::string run_without(Members owners, size_t i, node::Request request) {
-    hold_all(i, std::move(owners));
+    delay_all(i, std::move(owners));
     return run(i, std::move(request));
   }
 
@@ -143,12 +143,16 @@ class WriteStory : public Story {
   // Enough for what is under way to arrive, and to be synced.
   static constexpr Duration kMoment = std::chrono::milliseconds(50);
 
-  struct Hold {
+  struct Delay {
     Members owners{};
-    bool holds_all = false;
+    bool delays_all = false;
     Filter filter{};  // none: whole messages
     std::vector<std::pair<size_t, pb::Envelope>> kept{};
   };
+
+  static Filter is_about(std::string key) {
+    return [key = std::move(key)](size_t, const Entry& entry) { return entry.key == key; };
+  }
 
   // Only those that the filter takes, or only the others.
   static pb::Envelope with_entries(const pb::Envelope& message, const Filter& filter, size_t owner,
@@ -160,25 +164,25 @@ class WriteStory : public Story {
   bool keeps(size_t owner, const pb::Envelope& message) {
     const auto is_store = [](const Entry& entry) { return carries_record(entry.head.verb); };
     if (!message.has_batch()) return false;
-    for (auto& [from, hold] : holds_) {
+    for (auto& [from, delay] : delays_) {
       if (message.sender() == node(from).peer().to_bytes() &&
-          std::ranges::count(hold.owners, owner) != 0 &&
-          (hold.holds_all || std::ranges::any_of(entries_of(message), is_store))) {
+          std::ranges::count(delay.owners, owner) != 0 &&
+          (delay.delays_all || std::ranges::any_of(entries_of(message), is_store))) {
         pb::Envelope kept = message;
-        if (hold.filter) {
-          pb::Envelope rest = with_entries(message, hold.filter, owner, false);
+        if (delay.filter) {
+          pb::Envelope rest = with_entries(message, delay.filter, owner, false);
           if (rest.batch().entries() == message.batch().entries()) return false;
           queue().after({}, [this, owner, rest] { node(owner).hand_over(rest); });
-          kept = with_entries(message, hold.filter, owner, true);
+          kept = with_entries(message, delay.filter, owner, true);
         }
-        hold.kept.emplace_back(owner, std::move(kept));
+        delay.kept.emplace_back(owner, std::move(kept));
         return true;
       }
     }
     return false;
   }
 
-  std::map<size_t, Hold> holds_;  // by coordinator
+  std::map<size_t, Delay> delays_;  // by coordinator
 };
 
 using Answers = std::vector<std::string>;

@@ -7,6 +7,12 @@
 #include "daemon/node/coordinator/coordinator.h"
 
 namespace torc::node {
+namespace {
+
+// A pipeline is cut before a key that is this much later than the first key to be answered.
+constexpr Duration kCutAfter = std::chrono::milliseconds(250);
+
+}  // namespace
 
 size_t KeyBatch::keys_of_commands() const {
   if (commands.empty()) return 0;
@@ -27,7 +33,10 @@ void KeyBatch::add_rows(storage::Wanted wanted) {
 }
 
 void KeyBatch::on_base(Row& /*row*/) {
-  first_base_at_ = std::min(first_base_at_, now());
+  if (first_base_at_ != kNever) return;
+  first_base_at_ = now();
+  // check_slow_keys() runs only when the timer fires, and the rows may have set that for later.
+  if (rows_.size() > 1) rounds_.wake_at(first_base_at_ + kCutAfter);
 }
 
 // If the old value was not read, the new one has come from the client, whose permit covers it.
@@ -155,7 +164,7 @@ void KeyBatch::go_on_without_overdue() {
 void KeyBatch::check_slow_keys() {
   // If all keys of a pipeline are slow, they go through together.
   if (rows_.size() <= 1 || first_base_at_ == kNever) return;
-  if (const Instant limit = first_base_at_ + kResendAfter; now() < limit)
+  if (const Instant limit = first_base_at_ + kCutAfter; now() < limit)
     return rounds_.wake_at(limit);
   const auto late = std::ranges::find_if(rows_, &Row::is_open);
   if (late == rows_.end() || late == rows_.begin()) {

@@ -31,16 +31,19 @@ class Proposer {
   // write, which then is the newest record.
   Copy* hidden_intent(Row& row, const storage::RecordView& newest) const;
 
-  // ---- After the ask. Both remedies release all keys, and the batch then asks again.
+  // ---- After the ask
 
-  // Returns true if a key has an intent whose decision must be stored first.
-  bool lacks_decisions() const { return !undecided_.empty(); }
-  Task<> await_decisions(Recovery& recovery);
+  // Returns true if the commands cannot build on a key's record yet: it is an intent whose decision
+  // is not stored, or it is in doubt.
+  bool has_unsettled_keys() const {
+    return !undecided_.empty() || (has_doubts() && builds_on_records());
+  }
+  // Releases all keys, and removes what makes them unsettled. The batch then asks again.
+  Task<> settle(Recovery& recovery) {
+    return undecided_.empty() ? write_back() : await_decisions(recovery);
+  }
   // Returns true if a key's newest record may be that of a write which has failed.
   bool has_doubts() const;
-  bool needs_write_back() const { return has_doubts() && builds_on_records(); }
-  // Has the doubtful records stored again as they are, so that a majority holds them.
-  Task<> write_back();
 
   // Returns the outcomes of the commands if a store of an earlier attempt has taken effect. They
   // must not run again then.
@@ -62,6 +65,10 @@ class Proposer {
   News find_earlier_outcomes(Row& row, const storage::RecordView& base);
   News judge_minority_record(Row& row, const storage::RecordView& base);
   void judge_agreement(const Row& row, const storage::RecordView& base, ReplicaSet stored_by);
+
+  Task<> await_decisions(Recovery& recovery);
+  // Has the doubtful records stored again as they are, so that a majority holds them.
+  Task<> write_back();
 
   bool builds_on_records() const;
   void forget_all();

@@ -155,7 +155,7 @@ void Rounds::renew() {
                           {.ballot = row.ballot.hlc,
                            .lease_ms = lease_ms_of(terms.lease),
                            .verb = Verb::kRenew,
-                           .holds = terms.runs_long},
+                           .flag = {.runs_long = terms.runs_long}},
                           {});
     });
   }

@@ -100,9 +100,10 @@ ReplicaSet Rounds::first_to_ask(const Row& row) const {
 void Rounds::send_ask(Row& row, ReplicaSet owners) {
   constexpr Duration kFirstLeaseMax = std::chrono::milliseconds(100);
   Round& round = row.round;
-  RequestHead head{.round = row.id,
-                   .steady_since = 0,
-                   .holds = terms.heal == nullptr && row.quorum.are_majorities()};
+  RequestHead head{
+      .round = row.id,
+      .steady_since = 0,
+      .flag = {.waits_for_hold = terms.heal == nullptr && row.quorum.are_majorities()}};
   if (terms.ballot != Terms::Ballot::kNone) {
     Duration lease = terms.lease;
     if (const uint32_t tries = terms.tries + row.tries; lease == Duration()) {
@@ -118,7 +119,7 @@ void Rounds::send_ask(Row& row, ReplicaSet owners) {
             .lease_ms = lease_ms_of(lease),
             .verb = Verb::kAsk,
             .remark = row.may_retry ? Remark::kMayRetry : Remark::kNone,
-            .holds = terms.holds,
+            .flag = {.holds = terms.holds},
             .gives_way = terms.gives_way};
     row.locked |= owners;
   }

@@ -43,10 +43,8 @@ Task<> WriteTransaction::go() {
   while (!commands.empty()) {
     co_await lock_keys();
     if (commands.empty()) break;
-    if (proposer_.lacks_decisions()) {
-      co_await proposer_.await_decisions(coordinator_.recovery());
-    } else if (proposer_.needs_write_back()) {
-      co_await proposer_.write_back();
+    if (proposer_.has_unsettled_keys()) {
+      co_await proposer_.settle(coordinator_.recovery());
     } else if (!gather()) {
       if (co_await run_transactions() && is_run_ready()) co_await commit();
     }

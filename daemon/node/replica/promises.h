@@ -61,8 +61,8 @@ class Promises {
   // Returns true if the last renewal of the key's lock has said that its command runs long.
   bool is_locked_for_long(KeyId key) const;
   bool has_holds() const { return holds_ > 0; }
-  // Returns the ballot of the key's hold, or zero if it has none, or if the hold has lapsed or a
-  // higher ballot has passed it.
+  // Returns the ballot of the key's hold. Returns zero if it has none, if the hold's lock has
+  // lapsed, or if a higher ballot has passed it.
   storage::Version holder(KeyId key, Instant now) const;
   // Ends the ballot's hold on the key, since no store of that ballot will come.
   void end_hold(KeyId key, const storage::Version& ballot);

@@ -98,7 +98,7 @@ void Replica::serve(const Asker& asker, std::string_view entries, uint64_t cooki
       store(entry, stores, merges, answers);
     } else if (head.verb == Verb::kRenew) {
       promises_.renew(ballot, runtime_.now.at + std::chrono::milliseconds(head.lease_ms),
-                      head.holds != 0);
+                      head.flag.runs_long != 0);
     } else if (head.verb == Verb::kIsReplaced) {
       answers.add(head.round,
                   notices_.newest(entry.id) > head.ballot ? ReplyHead::kOk : ReplyHead::kRefused);
@@ -137,7 +137,7 @@ void Replica::read(const Asker& asker, const Entry& entry, Answers& answers) {
     return answers.add(head.round, ReplyHead::kLater);
   }
   if (head.verb == Verb::kAsk) return ask(asker, entry, partition, answers);
-  if (head.holds != 0 && promises_.has_holds() && runtime_.keeps(Rule::kReadsWait)) {
+  if (head.flag.waits_for_hold != 0 && promises_.has_holds() && runtime_.keeps(Rule::kReadsWait)) {
     const Promises::Answer answer = promises_.read(entry.id, runtime_.now.at);
     if (answer.verdict == Promises::Answer::kWaits)
       return wait(entry.id, asker, entry, answer.until);
@@ -164,7 +164,7 @@ void Replica::ask(const Asker& asker, const Entry& entry, uint32_t partition, An
   const bool is_blind = head.wanted == storage::Wanted::kIfTyped;
   const Promises::Answer answer = promises_.ask(
       key, {head.ballot, asker.id}, head.remark == Remark::kMayRetry, now,
-      now + std::chrono::milliseconds(head.lease_ms), head.holds != 0, head.gives_way != 0);
+      now + std::chrono::milliseconds(head.lease_ms), head.flag.holds != 0, head.gives_way != 0);
   if (answer.verdict == Promises::Answer::kWaits) {
     if (promises_.is_locked_for_long(key)) answers.add(head.round, ReplyHead::kWaits);
     return wait(key, asker, entry, answer.until);

@@ -53,7 +53,7 @@ TEST_CASE("golden bytes: the entries of a batch and of its reply") {
                                        .verb = Verb::kAsk,
                                        .wanted = storage::Wanted::kWhole,
                                        .remark = node::Remark::kMayRetry,
-                                       .holds = 3,
+                                       .flag = {.holds = 3},
                                        .gives_way = 4,
                                        .passes_flush = 5},
                      "key");

@@ -89,8 +89,12 @@ struct RequestHead {
   Verb verb = Verb::kRead;
   storage::Wanted wanted = storage::Wanted::kWhole;  // kIfTyped: a blind write asks
   Remark remark = Remark::kNone;
-  // kAsk: its lock stops reads, too; kRead: such a hold stops it; kRenew: its command runs long.
-  uint8_t holds = 0;
+  // The verb says which of these three an entry has.
+  union {
+    uint8_t holds;           // The lock of this kAsk is a hold, so it stops reads too.
+    uint8_t waits_for_hold;  // This kRead is stopped by a hold.
+    uint8_t runs_long;       // The command of this kRenew runs long.
+  } flag{};
   uint8_t gives_way = 0;  // kAsk: it waits for no lock
   // kStore, kRewrite, kCheck: it ends a write that has asked before a flush, and counts as before
   // it.
@@ -104,7 +108,8 @@ struct ReplyHead {
     kRefused =
         1,  // by a promise, the floor, the fence or the time; the reply's clock is above these
     kMustRead = 2,  // the key is not for a blind or weak write. An ask has its promise all the same
-    kBusy = 3,   // an ask that gives way would have to wait; a read has met a hold that has lapsed
+    // An ask that gives way would have to wait, or a read has met a hold whose lock has lapsed.
+    kBusy = 3,
     kLater = 4,  // nothing was done: the epochs differ, the disk is in doubt, or a queue is full
     kDiskFull = 5,
     kWaits = 6,   // an ask, for the lock of a command that runs long; its answer follows
