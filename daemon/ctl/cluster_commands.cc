@@ -205,7 +205,9 @@ std::vector<std::string> condition_lines(const Json& status) {
     const std::string subject = cell(condition, "subject");
     const std::string text = cell(condition, "text");
     const bool is_named = subject == "-" || text.starts_with(subject + " ");
-    lines.push_back("ALARM      " + alarm_text(text, is_named ? "" : subject) + " [" +
+    const char* const label =
+        cell(condition, "severity") == "notice" ? "NOTICE     " : "ALARM      ";
+    lines.push_back(label + alarm_text(text, is_named ? "" : subject) + " [" +
                     cell(condition, "id") + "]");
     lines.push_back("  next     " + cell(condition, "advice"));
   }

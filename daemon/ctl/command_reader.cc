@@ -15,7 +15,7 @@ namespace torc::ctl {
 namespace {
 
 // What a Redis takes by default in one argument.
-constexpr size_t kCommandBytesMax = size_t{512} << 20;
+constexpr size_t kRedisBulkBytesMax = size_t{512} << 20;
 constexpr size_t kCommandWordsMax = size_t{1} << 20;
 constexpr size_t kLengthLineBytesMax = 32;
 constexpr size_t kMarkBytes = 3;  // of a byte order mark
@@ -64,14 +64,14 @@ std::expected<std::optional<InputCommand>, std::string> CommandReader::read_comm
   };
   while (command.words.empty() && command.flaw.empty()) {
     command.line = line_;
-    std::string text = read_line(kCommandBytesMax);
+    std::string text = read_line(kRedisBulkBytesMax);
     if (text.empty()) return std::nullopt;
     if (command.line == 1) {
       if (std::string advice = advice_for_file(text); !advice.empty()) {
         return std::unexpected(std::move(advice));
       }
     }
-    if (text.size() == kCommandBytesMax) return fail("it is longer than 512 MiB");
+    if (text.size() == kRedisBulkBytesMax) return fail("it is longer than 512 MiB");
     // On any line, since files that begin with a mark get joined.
     if (input::plain_text(text.substr(0, kMarkBytes)).empty()) text.erase(0, kMarkBytes);
     if (text.starts_with('$')) return fail("the command before it has more words than it declares");
@@ -109,7 +109,7 @@ std::expected<std::vector<std::string>, std::string> CommandReader::read_array(
   if (!count || *count > kCommandWordsMax) {
     return fail("expected *COUNT and CRLF, not " + quoted_word(head));
   }
-  size_t room = kCommandBytesMax;
+  size_t room = kRedisBulkBytesMax;
   while (words.size() < *count) {
     const std::string text = read_line(kLengthLineBytesMax);
     const auto length = declared_length(text, '$');

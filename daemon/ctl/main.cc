@@ -590,7 +590,7 @@ int main(int argc, char** argv) {
   CLI::Option* const name_option =
       backup_command->add_option("NAME", saved.name, "the backup's name [the current time]");
   CLI::Option* const keep_option = backup_command->add_option(
-      "--keep", saved.keep, "then delete all but the newest N that are named after the time");
+      "--keep", saved.keep, "then delete all but the newest N of the backups without a NAME");
   keep_option->type_name("N")->check(at_least(1))->excludes(name_option);
   CLI::Option* const list_option = backup_command->add_flag("--list", lists, "list the backups");
   list_option->excludes(name_option)->excludes(keep_option);

@@ -55,8 +55,10 @@ std::string upgrade_text(const Json& status, const UpgradeStep& step) {
     const std::string release = text_field(member, "version");
     table.add({text_field(member, "name"), state_text(member), release.empty() ? "-" : release});
   }
-  const std::string protocol = "protocol   version " + status.at("feature_level").dump() +
-                               (step.is_finalized ? ", finalized" : ", not finalized") +
+  const char* const state = !step.is_finalized      ? ", not finalized"
+                            : step.outdated.empty() ? ", finalized"
+                                                    : ", nothing to finalize yet";
+  const std::string protocol = "protocol   version " + status.at("feature_level").dump() + state +
                                (step.can_go_back ? "; any member can go back" : "");
   const std::string restart = step.obstacle.empty()
                                   ? "restart    safe, one " + restart_unit(step) + " at a time"

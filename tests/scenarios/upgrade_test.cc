@@ -86,6 +86,14 @@ TEST_CASE("upgrade: the tool leads from member to member, and then to finalizing
 }
 
 // These two belong with tests/daemon/golden, but need a cluster.
+TEST_CASE("upgrade: the size of a database is unknown until all members can count it") {
+  UpgradeStory story;
+  story.upgrade({0});
+  CHECK(story.status().at("databases").at(0).at("bytes").is_null());
+  story.upgrade({1, 2});
+  CHECK(story.status().at("databases").at(0).at("bytes") == 2);
+}
+
 TEST_CASE("golden results: the hybrid clock is even in a ballot, and odd in a weak write") {
   UpgradeStory story;
   for (int turn = 0; turn < 10; ++turn) {

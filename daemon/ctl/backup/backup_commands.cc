@@ -213,7 +213,7 @@ class BackupRun {
     for (const std::string& old : outdated(names_of(holders_), is_whole))
       failures += delete_everywhere(client_, holders_, old);
     report(parts_json(holders_, name_),
-           "Each part was read back, and lies on its member's disk: copy them to another place, "
+           "Each part is verified, and lies on its member's disk: copy them to another place, "
            "or back up with --to.");
     if (!failures.empty()) return std::unexpected("an old backup is left" + failures);
     return {};
@@ -226,7 +226,8 @@ class BackupRun {
     const std::string failures = delete_everywhere(client_, holders_, pull_name);
     for (Holder& holder : holders_) {
       if (holder.told && !holder.told->contains("sends_files")) {
-        holder.told = std::unexpected("its release cannot send a part: upgrade it, or omit --to");
+        holder.told =
+            std::unexpected("its release cannot send a part: omit --to until it is upgraded");
       } else if (holder.has(pull_name)) {
         holder.told = std::unexpected("an earlier run has left a part" + failures);
       }
@@ -257,7 +258,7 @@ class BackupRun {
     }));
     // After an error the timer would add a backup each hour, and so fill the directory sooner.
     if (!pruned) warning_ += "it is whole, but old backups stay: " + pruned.error() + "\n";
-    report(made, "Each part was read back in " + options_.to + ". The members have sent " +
+    report(made, "Each part is verified in " + options_.to + ". The members have sent " +
                      bytes_text(puller.sent_bytes()) + ".");
     return {};
   }

@@ -158,17 +158,21 @@ ordered_json backup_age_s(const StatusReplies& replies) {
 }
 
 // For a database with a limit, the bytes are those by which the limit is enforced.
-ordered_json databases_json(const ClusterState& cluster,
+ordered_json databases_json(const ClusterState& cluster, const StatusReplies& replies,
                             const std::optional<storage::KeyTally>& keys) {
+  // A member of the previous release counts keys, but not their bytes.
+  const bool knows_bytes = std::ranges::all_of(
+      replies, [](const auto& reply) { return version_from(reply.second.newest_version()) >= 12; });
   ordered_json databases = ordered_json::array();
   for (Database database = 0; database < kDatabases; ++database) {
     const storage::KeyTally::Share counted = keys ? keys->of(database) : storage::KeyTally::Share();
     const pb::DatabaseLimit& limit = cluster.view->limit_of(database);
     if (counted.keys == 0 && limit.max_bytes() == 0) continue;
     const DatabaseUse& use = cluster.databases;
+    const uint64_t bytes = use.measured[database] ? use.bytes.at(database) : counted.bytes;
     databases.push_back({{"number", database},
                          {"keys", counted.keys},
-                         {"bytes", use.measured[database] ? use.bytes.at(database) : counted.bytes},
+                         {"bytes", knows_bytes ? ordered_json(bytes) : ordered_json()},
                          {"max_bytes", limit.max_bytes()},
                          {"evicts", limit.evicts()}});
   }
@@ -319,7 +323,7 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
       {"partitions", body.parameters().partitions()},
       {"replication", body.parameters().replication()},
       {"keys", keys ? ordered_json(keys->keys) : ordered_json()},  // as DBSIZE
-      {"databases", databases_json(cluster, keys)},
+      {"databases", databases_json(cluster, replies, keys)},
       {"large_partitions", large_partitions_json(view, replies)},
       {"me", cluster.name_of(cluster.self)},
       {"members", std::move(members)},

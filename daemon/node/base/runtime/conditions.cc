@@ -65,7 +65,8 @@ void Conditions::restate(Condition condition) {
     standing_.erase(before);
   }
   if (alarm.text.empty()) return;
-  env_.log(LogLevel::kError, "ALARM: " + alarm.to_string() + id);
+  const bool is_notice = row_of(condition).severity == Severity::kNotice;
+  env_.log(is_notice ? LogLevel::kWarning : LogLevel::kError, "ALARM: " + alarm.to_string() + id);
   standing_.push_back(std::move(alarm));
 }
 

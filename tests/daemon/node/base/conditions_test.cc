@@ -77,6 +77,15 @@ TEST_CASE("conditions: the log tells of each change once") {
   CHECK(env.logged.back().second.starts_with("no longer: "));
 }
 
+TEST_CASE("conditions: a notice is no error in the log") {
+  FakeEnv env;
+  Conditions conditions(env);
+  conditions.set(Symptom::kOtherVersions, true);
+  CHECK(env.logged.back().first == LogLevel::kWarning);
+  conditions.set(Symptom::kDiskHangs, true);
+  CHECK(env.logged.back().first == LogLevel::kError);
+}
+
 TEST_CASE("conditions: damage that is also a loss is told once, with the advice of the part") {
   FakeEnv env;
   Conditions conditions(env);
