@@ -36,12 +36,12 @@ TEST_CASE("compaction room: it is that of the tables that pile up, not of all th
 
   add_table(*db, 2000);
   REQUIRE(db->CompactRange({}, nullptr, nullptr).ok());
-  add_table(*db, 100);
+  add_table(*db, 50);
   CHECK(compaction_room(*db) == 0);
 
   for (int tables = 1; tables < 6; ++tables) add_table(*db, 100);
-  CHECK(compaction_room(*db) > 600'000);
-  CHECK(compaction_room(*db) < 700'000);
+  CHECK(compaction_room(*db) > 550'000);
+  CHECK(compaction_room(*db) < 650'000);
 }
 
 }  // namespace torc::storage::compaction_room_test

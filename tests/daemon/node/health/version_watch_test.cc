@@ -53,9 +53,9 @@ TEST_CASE("version watch: members of other versions are named until they run thi
   bench.hear(4, "");
   CHECK(bench.alarms() == Alarms{"other versions of torc than this daemon's 1.0.0: n3 runs 1.1.0, "
                                  "n4 runs an unknown version"});
-  CHECK(bench.env.logged_at(LogLevel::kError) == 1);
+  CHECK(bench.env.logged_at(LogLevel::kWarning) == 1);
   CHECK(bench.alarms().size() == 1);
-  CHECK(bench.env.logged_at(LogLevel::kError) == 1);  // nothing new
+  CHECK(bench.env.logged_at(LogLevel::kWarning) == 1);  // nothing new
 
   bench.hear(3, "1.0.0");
   CHECK(bench.alarms() ==
