@@ -29,7 +29,7 @@ void SizeSample::note(const SizedKey& key, bool counts, Instant now) {
 
 void SizeSample::raise_threshold() {
   threshold_ *= 2;
-  absl::erase_if(entries_, [this](const auto& known) {
+  std::erase_if(entries_, [this](const auto& known) {
     return known.second.priority <= static_cast<double>(threshold_);
   });
   bytes_ = 0;

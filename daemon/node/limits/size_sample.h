@@ -4,11 +4,10 @@
 // large keys count exactly (threshold sampling: Duffield, Lund and Thorup, 2005). Pure.
 #pragma once
 
-#include <absl/container/flat_hash_map.h>
-
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string_view>
 
 #include "membership/instant.h"
@@ -57,8 +56,7 @@ class SizeSample {
 
   void raise_threshold();
 
-  // The keys are hashes of the names. No result may depend on their order, which varies.
-  absl::flat_hash_map<uint64_t, Entry> entries_;
+  std::map<uint64_t, Entry> entries_;  // Their keys are hashes of the names.
   uint64_t threshold_ = 1;
   uint64_t bytes_ = 0;
 };
