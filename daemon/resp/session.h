@@ -25,7 +25,7 @@ class Session {
   // `counts`, of all sessions together, must outlive it; null: nothing is counted.
   Session(SessionInfo info, SessionLimits limits, SessionEnv& env, Budget& budget,
           CommandCounts* counts = nullptr);
-  // Its members refer to each other.
+  // A session cannot be copied, since its members refer to each other.
   Session(const Session&) = delete;
   Session& operator=(const Session&) = delete;
 
